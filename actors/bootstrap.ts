@@ -3,6 +3,7 @@
  * the initial configuration. Bootstrap is always explicit: an empty folder never triggers it.
  */
 
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import {
   type Configuration,
   decodeConfiguration,
@@ -34,6 +35,15 @@ export interface FoundOptions extends JoinOptions {
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
+/** `joinServer` takes them too, so that one object can describe any member. */
+const knownFoundOptions: KnownOptions<FoundOptions> = {
+  servers: true,
+  id: true,
+  cluster: true,
+  store: true,
+  random: true,
+};
+
 /**
  * Bootstraps an initial member of a new cluster: writes the server's identity and the first
  * configuration to its empty store. Call it once per server, before the first start. Repeating it
@@ -41,7 +51,8 @@ export interface FoundOptions extends JoinOptions {
  * member that has joined, for which only `id` and `cluster` are compared. Any other initialized
  * store, including one that still waits to join, is rejected with RAFT_WRONG_CLUSTER.
  */
-export function bootstrapServer(options: FoundOptions): Promise<void> {
+export async function bootstrapServer(options: FoundOptions): Promise<void> {
+  assertKnownOptions('bootstrapServer', options, knownFoundOptions);
   const { id, cluster, servers, store, random = systemRandom() } = options;
   const fingerprint = bootstrapFingerprint(Object.keys(servers));
   return initializeStore(options, {
@@ -74,7 +85,8 @@ export function bootstrapServer(options: FoundOptions): Promise<void> {
  * }
  * ```
  */
-export function joinServer(options: JoinOptions): Promise<void> {
+export async function joinServer(options: JoinOptions): Promise<void> {
+  assertKnownOptions('joinServer', options, knownFoundOptions);
   const { id, cluster, store, random = systemRandom() } = options;
   return initializeStore(options, {
     matchesExisting: ({ identity }) => identity!.founding === undefined,

@@ -137,6 +137,8 @@ export const capabilities = {
   checkedDelays: 10,
   /** Charts record their context fields. A deploy refuses new ones, and timers that may shift. */
   contextFields: 10,
+  /** A guard that returns a promise throws, and a new key has no control character. */
+  refusedMistakes: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

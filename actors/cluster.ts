@@ -4,15 +4,19 @@
  */
 
 import type { Observable, SchedulerLike } from 'rxjs';
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import type { ServerId } from '../machines/state/entry.js';
 import type { Settings } from '../machines/state/settings.js';
 import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMachine.js';
 import { copyValue } from './basics/copyValue.js';
-import { type KnownOptions, warnOfUnknownOptions } from './basics/warnings.js';
 import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
 import { flushSenders } from './client/busySenders.js';
 import type { RequestPort } from './client/sessionClient.js';
-import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
+import {
+  knownChangeOptions,
+  mostAdvancedLog,
+  requestMembersChange,
+} from './membership/changeMembers.js';
 import { clockScheduler } from './observing/clockScheduler.js';
 import type { Inspect } from './observing/inspectFeed.js';
 import type { Link } from './observing/linkOperators.js';
@@ -99,7 +103,7 @@ const knownOptions: KnownOptions<ClusterOptions<unknown, unknown>> = {
 export async function createCluster<C, R, Q = never, A = never>(
   options: ClusterOptions<C, R, Q, A>,
 ): Promise<Cluster<C, R, Q, A>> {
-  warnOfUnknownOptions('createCluster', options, knownOptions);
+  assertKnownOptions('createCluster', options, knownOptions);
   const { codec = jsonCodec } = options;
   if (!(Number.isInteger(options.servers) && options.servers >= 1 && options.servers <= 7)) {
     throw new RangeError(`servers: ${options.servers} is not a whole number from 1 to 7`);
@@ -117,6 +121,13 @@ export async function createCluster<C, R, Q = never, A = never>(
   }
   await leaderElected;
   return cluster;
+}
+
+const knownChanges: KnownOptions<ClusterChange> = { add: true, remove: true };
+
+export function assertKnownChange(change: ClusterChange, options: ChangeOptions | undefined): void {
+  assertKnownOptions('changeMembers', change, knownChanges);
+  assertKnownOptions('changeMembers', options, knownChangeOptions);
 }
 
 /** Creates a server: an initial member if `initialMembers` is given, else a joining server. */
@@ -210,6 +221,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   }
 
   async changeMembers(change: ClusterChange, options: ChangeOptions = {}): Promise<void> {
+    assertKnownChange(change, options);
     options.signal?.throwIfAborted();
     this.#assertRunning();
     const { add = [], remove = [] } = copyValue(change);

@@ -17,12 +17,17 @@ import {
   AsyncClient,
   type CallOptions,
   defaultCommandBytesMax,
+  knownRequestOptions,
   type WatchOptions,
 } from './client/asyncClient.js';
 import { flushSenders } from './client/busySenders.js';
 import type { RequestPort } from './client/sessionClient.js';
 import type { MembersChange } from './membersFormat.js';
-import { type ChangeOptions, requestMembersChange } from './membership/changeMembers.js';
+import {
+  type ChangeOptions,
+  knownChangeOptions,
+  requestMembersChange,
+} from './membership/changeMembers.js';
 import { removedReason } from './membership/members.js';
 import { type Inspect, inspectFeed } from './observing/inspectFeed.js';
 import type { Link } from './observing/linkOperators.js';
@@ -47,10 +52,11 @@ export {
   joinServer,
 } from './bootstrap.js';
 
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import { changedXstateInternal } from '../machines/xstate/xstateSelfTest.js';
 import { copyValue } from './basics/copyValue.js';
-import { type KnownOptions, warnOfUnknownOptions } from './basics/warnings.js';
 import { sendInEnvelope } from './client/envelope.js';
+import { watchLimits } from './transport/watches.js';
 import { UnsupportedXstate } from './xstateVersion.js';
 
 // This runs on import, because programs open their data before they create a server.
@@ -235,7 +241,8 @@ const knownOptions: KnownOptions<ServerOptions<unknown, unknown>> = {
 export function createServer<C, R, Q = never, A = never>(
   options: ServerOptions<C, R, Q, A>,
 ): Server<C, R, Q, A> {
-  warnOfUnknownOptions('createServer', options, knownOptions);
+  assertKnownOptions('createServer', options, knownOptions);
+  assertKnownOptions('createServer: watches', options.watches, watchLimits);
   return new AsyncServer(options);
 }
 
@@ -248,6 +255,13 @@ export interface ServerInternals {
   /** The application's state machine instance. */
   readonly stateMachine: object;
 }
+
+const knownChanges: KnownOptions<MembersChange> = {
+  add: true,
+  remove: true,
+  move: true,
+  ifIndex: true,
+};
 
 const internalsByServer = new WeakMap<object, ServerInternals>();
 
@@ -350,6 +364,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   async query(query: Q, options: ReadOptions = {}): Promise<A> {
+    assertKnownOptions('query', options, knownRequestOptions);
     const { consistency = 'linearizable', timeoutMs = this.#timeoutMs, ...rest } = options;
     rest.signal?.throwIfAborted();
     if (consistency !== 'local') return this.#client.query(query, { ...rest, timeoutMs });
@@ -374,6 +389,8 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   async changeMembers(change: MembersChange, options?: ChangeOptions): Promise<void> {
+    assertKnownOptions('changeMembers', change, knownChanges);
+    assertKnownOptions('changeMembers', options, knownChangeOptions);
     options?.signal?.throwIfAborted();
     if (this.#stopReason !== undefined)
       throw new RaftError('RAFT_STOPPED', 'notDone', this.#stopReason);

@@ -31,6 +31,7 @@
 
 import type { Unsubscribable } from 'rxjs';
 import { pushAll } from '../machines/basics/arrays.js';
+import { assertKnownOptions } from '../machines/basics/knownOptions.js';
 import type { AppendRequest } from '../machines/rules/following.js';
 import { transferTarget } from '../machines/rules/transfer.js';
 import { roleOf, type ServerSnapshot } from '../machines/server.js';
@@ -56,7 +57,6 @@ import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
 import type { SnapshotContent } from './applying/snapshotContent.js';
-import { warnOfUnknownOptions } from './basics/warnings.js';
 import { restoreTagOf } from './bootstrap.js';
 import { ownRelease } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
@@ -168,7 +168,7 @@ export class ServerActor {
     const { random, transport, store, stateMachine } = options;
     this.id = options.id;
     this.#options = options;
-    warnOfUnknownOptions('settings', options.settings, defaultSettings);
+    assertKnownOptions('settings', options.settings, defaultSettings);
     this.#settings = { ...defaultSettings, ...options.settings };
     const settingsError = settingsFlaw(this.#settings);
     if (settingsError !== undefined) throw new RangeError(settingsError);

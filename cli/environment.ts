@@ -45,6 +45,7 @@ export function useEnvironment(program: Command): Command {
       cleanVariables(command);
       if (isSupervised()) return;
       for (const secret of secretsOf(command)) readSecret(command, secret);
+      if (command.name() === 'serve') refuseMisspelledVariables(program, command);
       if (command.options.some(({ envVar }) => envVar !== undefined)) warn(program, command);
     });
 }
@@ -59,6 +60,15 @@ export function variablesOf(command: Command): readonly string[] {
 
 /** Returns a warning for each variable with the prefix that no command reads. */
 export function unknownVariableWarnings(program: Command): readonly string[] {
+  return unknownVariablesOf(program).map(({ name, nearest }) => {
+    const advice = nearest === undefined ? '' : `; did you mean ${nearest}?`;
+    return `the variable ${name} is unknown, and has no effect${advice}`;
+  });
+}
+
+function unknownVariablesOf(
+  program: Command,
+): readonly { readonly name: string; readonly nearest: string | undefined }[] {
   const known = descendantsOf(program).flatMap(variablesOf);
   const suffixes = known.map((name) => name.slice(prefix.length));
   return Object.entries(process.env).flatMap(([name, text = '']) => {
@@ -68,8 +78,7 @@ export function unknownVariableWarnings(program: Command): readonly string[] {
     const nearest =
       nearestName(suffix, suffixes) ??
       suffixes.find((other) => other.startsWith(`${suffix}_`) || suffix.startsWith(`${other}_`));
-    const advice = nearest === undefined ? '' : `; did you mean ${prefix}${nearest}?`;
-    return `the variable ${name} is unknown, and has no effect${advice}`;
+    return { name, nearest: nearest && `${prefix}${nearest}` };
   });
 }
 
@@ -83,6 +92,13 @@ export function secretOfVariable(name: string): string {
 function isServiceLink(name: string, text: string): boolean {
   if (name.endsWith('_PORT') && /^(?:tcp|udp|sctp):\/\//u.test(text)) return true;
   return /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?$/u.test(name);
+}
+
+/** A server that started without its misspelled password would be open to everybody. */
+function refuseMisspelledVariables(program: Command, command: Command): void {
+  for (const { name, nearest } of unknownVariablesOf(program))
+    if (nearest !== undefined)
+      command.error(`error: the variable ${name} is unknown; did you mean ${nearest}?`);
 }
 
 function warn(program: Command, command: Command): void {

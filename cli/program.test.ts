@@ -385,8 +385,7 @@ describe('the environment', () => {
 
   it('gets a warning for an unknown variable, except those of Kubernetes services', async () => {
     const variables = {
-      PASWORD: 'secret',
-      DRAIN: '5s',
+      FAVOURITE_COLOUR: 'red',
       USER: 'app',
       SERVICE_HOST: '10.0.0.1',
       PORT: 'tcp://10.0.0.1:7101',
@@ -395,12 +394,19 @@ describe('the environment', () => {
     };
     for (const [name, text] of Object.entries(variables)) vi.stubEnv(`RAFTCHART_${name}`, text);
     const { warnings } = (await run(...serve)).actionArgs![0] as { warnings: string[] };
-    expect(warnings).toEqual([
-      expect.stringMatching(/RAFTCHART_PASWORD is unknown.*mean RAFTCHART_PASSWORD\?$/u),
-      expect.stringMatching(/RAFTCHART_DRAIN is unknown.*mean RAFTCHART_DRAIN_MS\?$/u),
-    ]);
+    expect(warnings).toEqual([expect.stringContaining('RAFTCHART_FAVOURITE_COLOUR is unknown')]);
     vi.stubEnv('RAFTCHART_DAT', 'd');
     expect((await run('serve', '--id=s1')).printed).toContain('did you mean RAFTCHART_DATA?');
+  });
+
+  it.each([
+    ['PASWORD', 'PASSWORD'],
+    ['DRAIN', 'DRAIN_MS'],
+  ])('does not start a server if RAFTCHART_%s is set', async (name, meant) => {
+    vi.stubEnv(`RAFTCHART_${name}`, '5');
+    const { actionArgs, printed } = await run(...serve);
+    expect(actionArgs).toBeUndefined();
+    expect(printed).toContain(`is unknown; did you mean RAFTCHART_${meant}?`);
   });
 
   it('does not reach the servers of start', async () => {

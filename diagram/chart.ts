@@ -34,6 +34,7 @@
  * `drawing/ownLayouts.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import {
   implementationsOf,
   invokedSources,
@@ -155,6 +156,8 @@ export interface ChartOptions {
   readonly children?: boolean | undefined;
 }
 
+const knownChartOptions: KnownOptions<ChartOptions> = { children: true };
+
 /**
  * Converts any XState 5 machine to a chart. An inline guard is labelled with its source.
  *
@@ -171,6 +174,7 @@ export interface ChartOptions {
  * ```
  */
 export function chartOf(machine: AnyStateMachine, options?: ChartOptions): Chart {
+  assertKnownOptions('chartOf', options, knownChartOptions);
   const version = majorVersionOf(machine);
   if (version !== 5)
     throw new TypeError(`chartOf needs a machine of XState 5, not of XState ${version}`);

@@ -40,6 +40,7 @@
 
 import { type Codec, jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { ServerStep } from '../actors/serverActor.js';
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import type { clientMachine } from '../machines/client/client.js';
 import { withGuardOutcomes } from '../machines/guardOutcomes.js';
 import { server as serverMachine } from '../machines/server.js';
@@ -135,6 +136,19 @@ export interface SimulationInternals {
   >[];
 }
 
+const knownSimulationOptions: KnownOptions<SimulationOptions<any, any>> = {
+  schedule: true,
+  seed: true,
+  stateMachine: true,
+  codec: true,
+  laws: true,
+  machine: true,
+  clientMachine: true,
+  onEvent: true,
+  protocolTrace: true,
+  guards: true,
+};
+
 /**
  * A simulated cluster that the caller advances, inspects and forks, in virtual time.
  *
@@ -180,6 +194,7 @@ export class Simulation<C = unknown, R = unknown> {
     clock = new VirtualClock(),
     group?: SharedEnvironment,
   ) {
+    assertKnownOptions('Simulation', options, knownSimulationOptions);
     const { schedule, seed = 0, stateMachine, laws = [] } = options;
     this.#options = options;
     this.#clock = clock;

@@ -3,6 +3,8 @@
  * messages are arrows between lanes. Steps that change nothing, such as most heartbeats, are
  * omitted.
  */
+
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import type { ServerId } from '../machines/state/entry.js';
 import { valueText } from './clients/formatValue.js';
 import type { ClientEvent, FaultEvent, LossEvent, StepEvent, TraceEvent } from './trace.js';
@@ -25,12 +27,16 @@ interface DiagramLine {
   readonly text: string;
 }
 
+const knownSpaceTimeOptions: KnownOptions<SpaceTimeOptions> = { linesMax: true };
+
 /** Returns the lines of the diagram, starting with the header. */
 export function spaceTime(
   servers: readonly ServerId[],
   trace: readonly TraceEvent[],
-  { linesMax = 60 }: SpaceTimeOptions = {},
+  options: SpaceTimeOptions = {},
 ): string[] {
+  assertKnownOptions('spaceTime', options, knownSpaceTimeOptions);
+  const { linesMax = 60 } = options;
   const builder = new DiagramBuilder(servers);
   for (const event of trace) builder.add(event);
   const { lines } = builder;

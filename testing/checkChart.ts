@@ -22,7 +22,12 @@ import {
 import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
-import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
+import {
+  assertTestOptions,
+  namesText,
+  type OptionNames,
+  Warnings,
+} from '../properties/search/warnings.js';
 import { AuditedModel } from './audit/auditedModel.js';
 import {
   agreesAtExtremes,
@@ -147,7 +152,8 @@ function verdictOf(
   options: CheckChartOptions<AnyStateMachine>,
   supplyDelays: SupplyDelays,
 ): ChartVerdict<any> {
-  const warnings = new Warnings(options, optionNames);
+  assertTestOptions('checkChart', options, optionNames);
+  const warnings = new Warnings(options);
   const {
     invariants = {},
     canReach = {},

@@ -6,10 +6,15 @@
 
 import { map, NEVER, type Observable, type SchedulerLike, Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
-import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';
+import {
+  AsyncClient,
+  type CallOptions,
+  knownRequestOptions,
+} from '../actors/client/asyncClient.js';
 import { abandonSenders, flushMsMax, hasBusySenders } from '../actors/client/busySenders.js';
 import type { RequestPort } from '../actors/client/sessionClient.js';
 import type { ClusterChange } from '../actors/cluster.js';
+import { assertKnownChange } from '../actors/cluster.js';
 import {
   type ChangeOptions,
   mostAdvancedLog,
@@ -25,10 +30,15 @@ import type { Connection, ReadOptions } from '../actors/server.js';
 import type { ServerActor } from '../actors/serverActor.js';
 import type { Clock } from '../actors/time/clock.js';
 import type { ForwardRequest, Transport } from '../actors/transport/transport.js';
+import { assertKnownOptions } from '../machines/basics/knownOptions.js';
 import { roleOf } from '../machines/server.js';
 import type { ServerId } from '../machines/state/entry.js';
 import { lawsFor } from '../properties/laws/allLaws.js';
-import { type OptionNames, type WarningOptions, Warnings } from '../properties/search/warnings.js';
+import {
+  assertTestOptions,
+  type OptionNames,
+  type WarningOptions,
+} from '../properties/search/warnings.js';
 import type { Host } from '../sim/host.js';
 import { VirtualLinks } from '../sim/network/virtualLinks.js';
 import { benign } from '../sim/schedule.js';
@@ -140,7 +150,7 @@ const optionNames: OptionNames<TestClusterOptions<unknown, unknown>> = {
 export function createTestCluster<C, R, Q = never, A = never>(
   options: TestClusterOptions<C, R, Q, A>,
 ): TestCluster<C, R, Q, A> {
-  new Warnings(options, optionNames).assertNone();
+  assertTestOptions('createTestCluster', options, optionNames);
   return new SimulatedCluster(options);
 }
 
@@ -222,6 +232,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   async query(query: Q, options: ReadOptions = {}): Promise<A> {
+    assertKnownOptions('query', options, knownRequestOptions);
     const { consistency = 'linearizable', ...rest } = options;
     rest.signal?.throwIfAborted();
     if (consistency === 'linearizable') return this.#client.query(query, rest);
@@ -259,6 +270,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   async changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void> {
+    assertKnownChange(change, options);
     const { add = [], remove = [] } = change;
     const serverIds = this.#simulation.servers.map(({ id }) => id);
     const unknownId = add.find((id) => !serverIds.includes(id));

@@ -21,7 +21,12 @@ import {
   type TestPathResult,
 } from 'xstate/graph';
 import { withoutLoops } from '../machines/xstate/loopDetector.js';
-import { namesText, type WarningOptions, Warnings } from '../properties/search/warnings.js';
+import {
+  assertTestOptions,
+  namesText,
+  type WarningOptions,
+  Warnings,
+} from '../properties/search/warnings.js';
 import {
   type GraphOptions,
   graphOptionNames,
@@ -115,7 +120,8 @@ export function createTestModel<M extends AnyStateMachine>(
       readonly unreachable?: Readonly<Record<string, string>>;
     } = {},
 ): CheckedModel<M> {
-  const warnings = new Warnings(options, { ...graphOptionNames, unreachable: true });
+  assertTestOptions('createTestModel', options, { ...graphOptionNames, unreachable: true });
+  const warnings = new Warnings(options);
   const audit = new EventAudit(machine, warnings);
   const { events: given = [], unreachable = {} } = options;
   const events = (snapshot: SnapshotFrom<M>) => {
@@ -201,7 +207,7 @@ export function createTestModel<M extends AnyStateMachine>(
     model[name] = (...args: any[]) => {
       const own: GraphOptions = args[isWhole ? 0 : 1] ?? {};
       const call = warnings.forOneTest();
-      call.checkOptions(own, graphOptionNames);
+      assertTestOptions(name, own, graphOptionNames);
       if (
         own.serializeTransition !== undefined &&
         own.serializeTransition !== options.serializeTransition

@@ -81,9 +81,8 @@ describe.each(Object.entries(runners))('%s', (_, run) => {
     expectWarning((options) => run(lamp, { ...handlers, ...change }, options, [press]), text),
   );
 
-  it('warns of a misspelt option, a mistyped event and an ignored meta.test', slow, async () => {
-    await expectWarning(
-      (options) => run(lamp, handlers, { ...options, inputs: 1 }, [press]),
+  it('refuses a misspelt option, and warns of a wrong event or meta.test', slow, async () => {
+    await expect(async () => run(lamp, handlers, { inputs: 1 }, [press])).rejects.toThrow(
       'did you mean input?',
     );
     await expectWarning(

@@ -18,6 +18,7 @@ import {
   withLatestFrom,
 } from 'rxjs';
 import type { OutboundRpc, Rpc } from '../actors/observing/rpcs.js';
+import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
 import type { ServerId } from '../machines/state/entry.js';
 import { draw, isWithinPercent, purposes, textHash } from '../sim/random.js';
 
@@ -28,6 +29,8 @@ export interface RandomLinkOptions {
 
 /** Groups of servers that reach only each other. An empty list means that there is no partition. */
 export type Partition = readonly (readonly ServerId[])[];
+
+const knownRandomLinkOptions: KnownOptions<RandomLinkOptions> = { seed: true };
 
 /**
  * Drops each RPC with a probability from 0 to 1.
@@ -47,8 +50,10 @@ export type Partition = readonly (readonly ServerId[])[];
  */
 export function loseRpcs<R extends OutboundRpc = Rpc>(
   probability: number,
-  { seed }: RandomLinkOptions = {},
+  options: RandomLinkOptions = {},
 ): MonoTypeOperatorFunction<R> {
+  assertKnownOptions('loseRpcs', options, knownRandomLinkOptions);
+  const { seed } = options;
   const isLost = randomPredicate(probability, seed, purposes.loss);
   return filter((rpc, index) => !isLost(rpc, index));
 }
@@ -56,17 +61,24 @@ export function loseRpcs<R extends OutboundRpc = Rpc>(
 /** Delivers each RPC twice with a probability from 0 to 1. */
 export function duplicateRpcs<R extends OutboundRpc = Rpc>(
   probability: number,
-  { seed }: RandomLinkOptions = {},
+  options: RandomLinkOptions = {},
 ): MonoTypeOperatorFunction<R> {
+  assertKnownOptions('duplicateRpcs', options, knownRandomLinkOptions);
+  const { seed } = options;
   const isDuplicated = randomPredicate(probability, seed, purposes.duplicate);
   return mergeMap((rpc, index) => (isDuplicated(rpc, index) ? [rpc, rpc] : [rpc]));
 }
+
+const knownReorderOptions: KnownOptions<
+  RandomLinkOptions & { readonly scheduler?: SchedulerLike | undefined }
+> = { seed: true, scheduler: true };
 
 /** Delays each RPC by a random time of up to `withinMs`, so that later RPCs overtake it. */
 export function reorderRpcs<R extends OutboundRpc = Rpc>(
   withinMs: number,
   options: RandomLinkOptions & { readonly scheduler?: SchedulerLike | undefined } = {},
 ): MonoTypeOperatorFunction<R> {
+  assertKnownOptions('reorderRpcs', options, knownReorderOptions);
   const { seed, scheduler = asyncScheduler } = options;
   if (!(withinMs >= 0 && withinMs < Number.POSITIVE_INFINITY))
     throw new RangeError(`withinMs: ${withinMs} is not a finite number >= 0`);

@@ -4,7 +4,12 @@
  */
 import type { AnyStateMachine, EventFromLogic } from 'xstate';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
-import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
+import {
+  assertTestOptions,
+  namesText,
+  type OptionNames,
+  Warnings,
+} from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import { costOf, type PathKind, type TestCase, withinBudget } from './budget.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
@@ -100,7 +105,8 @@ export function paths<M extends AnyStateMachine, const E extends readonly TestEv
   machine: M,
   options: PathOptions<NoInfer<M>, E> = {},
 ): readonly Path<M>[] & { readonly coverage: Coverage } {
-  const warnings = new Warnings(options, pathOptionNames);
+  assertTestOptions('paths', options, pathOptionNames);
+  const warnings = new Warnings(options);
   const plan = planTests(machine, options as never, warnings);
   for (const problem of plan.problems) warnings.add(problem);
   warnings.assertNone();

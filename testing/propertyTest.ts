@@ -3,7 +3,12 @@
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import type { ArbitraryLike } from '../properties/search/arbitraryLike.js';
-import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
+import {
+  assertTestOptions,
+  namesText,
+  type OptionNames,
+  Warnings,
+} from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { PathStep } from './explore.js';
@@ -88,7 +93,8 @@ export async function propertyTest<M extends AnyStateMachine>(
   options: PropertyTestOptions<NoInfer<M>>,
 ): Promise<Coverage> {
   const { event, runs = 100, seed = 1, eventsMax = 30, unreachable = {} } = options;
-  const warnings = new Warnings(options, optionNames);
+  assertTestOptions('propertyTest', options, optionNames);
+  const warnings = new Warnings(options);
   if (typeof event?.generate !== 'function')
     throw new TypeError('event must be a generator of fast-check, such as fc.constantFrom(…)');
   const model = createModel(machine, options);

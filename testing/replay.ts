@@ -1,7 +1,7 @@
 /** Sends a path to a system, and compares the system with the machine after each step. */
 
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
-import { type OptionNames, Warnings } from '../properties/search/warnings.js';
+import { assertTestOptions, type OptionNames, Warnings } from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import type { ModelPath, PathStep } from './explore.js';
 import { messageOf } from './formatState.js';
@@ -127,7 +127,8 @@ export async function testEvents<M extends AnyStateMachine>(
   machine: M,
   options: TestEventsOptions<NoInfer<M>>,
 ): Promise<void> {
-  const warnings = new Warnings(options, optionNames);
+  assertTestOptions('testEvents', options, optionNames);
+  const warnings = new Warnings(options);
   const audit = new EventAudit(machine, warnings);
   for (const event of options.events) audit.onListed(event);
   const model = createModel(machine, options, { allowsCrash: true });

@@ -39,7 +39,7 @@
  * and the contract suites for the pluggable interfaces (contracts/).
  */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
-import { type OptionNames, Warnings } from '../properties/search/warnings.js';
+import { assertTestOptions, type OptionNames, Warnings } from '../properties/search/warnings.js';
 import type { System } from './adaptSystem.js';
 import { type Coverage, coverageText } from './coverage.js';
 import type { ExploredPaths } from './explore.js';
@@ -94,7 +94,8 @@ export async function testPaths<M extends AnyStateMachine, const E extends reado
   machine: M,
   options: TestPathsOptions<NoInfer<M>, E>,
 ): Promise<Coverage> {
-  const warnings = new Warnings(options, optionNames);
+  assertTestOptions('testPaths', options, optionNames);
+  const warnings = new Warnings(options);
   const plan = planTests(machine, options as never, warnings);
   if (options.invariant !== undefined)
     await assertInvariant(plan.explored, (snapshot) => options.invariant!(snapshot), warnings);

@@ -1,5 +1,11 @@
 /** The typed, promise-based client: adds encoding and AbortSignal support to `SessionClient`. */
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import {
+  assertKnownOptions,
+  type KnownOptions,
+  withInternalOptions,
+} from '../../machines/basics/knownOptions.js';
 import type { CallFailureCause, CallOutcome } from '../../machines/client/clientContext.js';
 import { type Codec, jsonCodec } from '../applying/stateMachine.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
@@ -33,6 +39,17 @@ export type WatchOptions = Pick<CallOptions, 'signal'> & {
    */
   readonly keepOpen?: boolean | undefined;
 };
+
+const internalOptions: KnownOptions<Omit<InternalCallOptions, keyof CallOptions>> = {
+  isUrgent: true,
+  admissionTimeoutMs: true,
+  restartsTimeout: true,
+};
+
+/** A connection's `execute`, `query` and `watch` share their options, which wrappers pass on. */
+export const knownRequestOptions = withInternalOptions<
+  KnownOptions<CallOptions & WatchOptions & { consistency: unknown }>
+>({ signal: true, timeoutMs: true, consistency: true, keepOpen: true }, internalOptions);
 
 export interface AsyncClientOptions extends SessionClientOptions {
   /** Serializes commands, queries and results. Defaults to JSON. */
@@ -85,11 +102,13 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
    * machine threw.
    */
   async execute(command: C, options: CallOptions = {}): Promise<R> {
+    assertKnownOptions('execute', options, knownRequestOptions);
     return sendInEnvelope(command, options, (it) => this.#call<R>('command', it, options));
   }
 
   /** Runs a linearizable query. Rejects with a {@link RaftError}. */
   async query(query: Q, options: CallOptions = {}): Promise<A> {
+    assertKnownOptions('query', options, knownRequestOptions);
     return sendInEnvelope(query, options, (it) => this.#call<A>('query', it, options));
   }
 
@@ -103,7 +122,9 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
     return sendInEnvelope(query, options, (it) => this.#watch(it, options));
   }
 
-  async #watch(query: Q, { signal, keepOpen }: WatchOptions = {}): Promise<A> {
+  async #watch(query: Q, options: WatchOptions = {}): Promise<A> {
+    assertKnownOptions('watch', options, knownRequestOptions);
+    const { signal, keepOpen } = options;
     signal?.throwIfAborted();
     const bytes = this.encode('watch', query);
     return new Promise((resolve, reject) => {

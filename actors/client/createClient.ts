@@ -1,5 +1,6 @@
 /** Provides `createClient`, which creates the public client for a remote cluster. */
 
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
 import { AsyncClient, type AsyncClientOptions } from './asyncClient.js';
@@ -31,6 +32,15 @@ export function portOfClient(client: object): RequestPort | undefined {
   return portsByClient.get(client);
 }
 
+const knownClientOptions: KnownOptions<ClientOptions> = {
+  port: true,
+  clock: true,
+  machine: true,
+  codec: true,
+  commandBytesMax: true,
+  settings: true,
+};
+
 /**
  * Creates a client. Its first command opens a session; `stop` also closes the port.
  *
@@ -57,6 +67,7 @@ export function portOfClient(client: object): RequestPort | undefined {
 export function createClient<C, R, Q = void, A = unknown>(
   options: ClientOptions,
 ): Client<C, R, Q, A> {
+  assertKnownOptions('createClient', options, knownClientOptions);
   const { clock = systemClock(), port, ...rest } = options;
   const client = new AsyncClient<C, R, Q, A>({ ...rest, port, clock });
   let stopPromise: Promise<void> | undefined;

@@ -20,13 +20,6 @@ export function withEnvelope<O extends object>(options: O | undefined, envelope:
   return copy as O;
 }
 
-export function withoutEnvelope<O extends object>(options: O): O {
-  // The loop skips symbols, and is several times faster than a rest pattern.
-  const rest = {} as O;
-  for (const name in options) rest[name] = options[name];
-  return rest;
-}
-
 /** Calls `send`, with the envelope of the options if they have one. */
 export function sendInEnvelope<T, R>(
   request: T,

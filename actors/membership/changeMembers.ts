@@ -4,6 +4,7 @@
  */
 
 import { maxOf } from '../../machines/basics/arrays.js';
+import { type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { RequestPort } from '../client/sessionClient.js';
 import { encodeChange, type MembersChange, type MembersReport } from '../membersFormat.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
@@ -47,6 +48,8 @@ export interface ChangeOptions {
 }
 
 /** Called once: without an argument if the change has completed, otherwise with the error. */
+export const knownChangeOptions: KnownOptions<ChangeOptions> = { signal: true };
+
 type ChangeCallback = (error?: Error) => void;
 
 /** Requests a change and resolves when it is complete. Rejects with a {@link RaftError}. */

@@ -136,7 +136,9 @@ class Machine {
 
 class World {
   readonly clock = new VirtualClock();
-  readonly network: MemoryNetwork = memoryNetwork(exactClock(this.clock));
+  readonly network: MemoryNetwork = memoryNetwork({
+    defer: (run) => exactClock(this.clock).defer(run),
+  });
   readonly random: Random;
   readonly machines: Machine[];
 

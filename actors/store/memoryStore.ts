@@ -4,6 +4,7 @@
  * The data survives `close`, so a test can restart a server by reopening the same object.
  */
 
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Entry, ServerId } from '../../machines/state/entry.js';
 import { type LogBase, logStart } from '../../machines/state/log.js';
 import { concatChunks } from '../wire/bytes.js';
@@ -28,8 +29,13 @@ export interface MemoryStoreOptions {
   readonly defer: (run: () => void) => void;
 }
 
+const knownMemoryStoreOptions: KnownOptions<MemoryStoreOptions> = { defer: true };
+
 /** Creates an in-memory log store. Its data lasts as long as the object, even across `close`. */
 export function memoryStore(options: MemoryStoreOptions): LogStore {
+  // A clock can serve as the options, since it has `defer`.
+  if (!('monotonicMs' in Object(options)))
+    assertKnownOptions('memoryStore', options, knownMemoryStoreOptions);
   if (typeof options?.defer !== 'function')
     throw new TypeError('memoryStore needs the option defer, such as { defer: setImmediate }');
   return new MemoryStore(options.defer);

@@ -7,6 +7,7 @@
  * An RxJS operator on each link can delay, drop or repeat its messages.
  */
 
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { Message } from '../../machines/state/messages.js';
 import { clockScheduler } from '../observing/clockScheduler.js';
@@ -54,6 +55,12 @@ export interface MemoryNetworkOptions {
   readonly clock?: Clock | undefined;
 }
 
+const knownMemoryNetworkOptions: KnownOptions<MemoryNetworkOptions> = {
+  defer: true,
+  link: true,
+  clock: true,
+};
+
 /**
  * Creates an empty network.
  *
@@ -74,6 +81,9 @@ export interface MemoryNetworkOptions {
  * ```
  */
 export function memoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
+  // A clock can serve as the options, since it has `defer`.
+  if (!('monotonicMs' in Object(options)))
+    assertKnownOptions('memoryNetwork', options, knownMemoryNetworkOptions);
   if (typeof options?.defer !== 'function')
     throw new TypeError('memoryNetwork needs the option defer, such as { defer: setImmediate }');
   const network = new Network(options);

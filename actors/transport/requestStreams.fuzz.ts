@@ -92,7 +92,6 @@ export const playStreams = onVirtualNode(async (node, dice) => {
   const limitsOf = (max: number) => ({
     messageBytesMax,
     watchesMax: max,
-    requestsMax: max,
     forward: { requestsMax: max },
     client: { requestsMax: max },
   });
@@ -105,7 +104,13 @@ export const playStreams = onVirtualNode(async (node, dice) => {
   if (mode !== 'client') await open(peer, 's2', { servers });
   const connect = () =>
     mode === 'client'
-      ? tcpClientPort({ ...near, cluster: 'c', servers: [servers['s1']!] })
+      ? tcpClientPort({
+          messageBytesMax,
+          watchesMax: near!.watchesMax,
+          ...near!.client,
+          cluster: 'c',
+          servers: [servers['s1']!],
+        })
       : peer.forward('s1', 3);
   const [calls, arrivals]: [Call[], Forwarded[]] = [[], []];
   const subscription = server[mode === 'client' ? 'clients$' : 'forwarded$'].subscribe((it) =>

@@ -4,14 +4,16 @@ import type {
   ActivityDescription,
   ActorAdmin,
   AdminEvent,
+  AdminListFilter,
+  AdminPageRequest,
   ErrorDescription,
-  FieldRange,
   HistoryEntry,
   InstanceDescription,
   InstanceName,
   InstanceSummary,
   ListOrder,
   MachineSummary,
+  RangeFilter,
   WaitingMessage,
 } from '../../services/operations/admin/actorAdmin.js';
 import { idOf } from '../../services/replicated/web/protocol.js';
@@ -33,10 +35,24 @@ import { valueText } from './valueText.js';
 const eventLengthMax = 72;
 
 export interface ListActorsOptions extends AdminOptions, FilterOptions, ListOrder {
-  readonly range?: Readonly<Record<string, FieldRange>>;
+  readonly range?: RangeFilter;
   readonly limit: number;
   readonly counts?: boolean;
   readonly deploy?: boolean;
+}
+
+/** A server of 0.8.0 takes ranges among the values of `context`. */
+async function listPage(
+  admin: ActorAdmin,
+  request: AdminListFilter & AdminPageRequest,
+): ReturnType<ActorAdmin['list']> {
+  try {
+    return await admin.list(request);
+  } catch (error) {
+    if (!(error as Error).message.includes('range is not one of the fields')) throw error;
+    const { range, context, ...rest } = request;
+    return admin.list({ ...rest, context: { ...context, ...range } as never });
+  }
 }
 
 export async function listActors(machine: string | undefined, options: ListActorsOptions) {
@@ -46,13 +62,12 @@ export async function listActors(machine: string | undefined, options: ListActor
   for (const field in range)
     if (Object.hasOwn(options.context ?? {}, field))
       throw badInput(`give ${field} either with --context or with --range`);
-  const context = range ? { ...options.context, ...range } : options.context;
   let instances: readonly InstanceSummary[] = [];
   let cursor: string | undefined;
   do {
     const limit = Math.min(pageLength, options.limit - instances.length);
-    const request = { ...filterOf(options), machine, context, orderBy, order, limit, cursor };
-    const page = await withAdmin(options, (admin) => admin.list(request));
+    const request = { ...filterOf(options), machine, range, orderBy, order, limit, cursor };
+    const page = await withAdmin(options, (admin) => listPage(admin, request));
     instances = instances.concat(page.instances);
     ({ cursor } = page);
   } while (cursor !== undefined && instances.length < options.limit);

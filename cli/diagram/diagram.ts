@@ -66,7 +66,8 @@ type FormatWriter = (
 const writers: Readonly<Record<Exclude<DiagramFormat, 'png'>, FormatWriter>> = {
   svg: (chart, { title, isOverview }, style) => {
     const options = { ...style, ...(title !== undefined && { title }) };
-    return isOverview ? toOverviewSvg(chart, options) : toSvg(chart, options);
+    const { detail: _detail, direction: _direction, allArrows: _allArrows, ...plain } = options;
+    return isOverview ? toOverviewSvg(chart, plain) : toSvg(chart, options);
   },
   html: (chart, { title }, style) =>
     toHtml(chart, { ...style, ...(title !== undefined && { title }) }),

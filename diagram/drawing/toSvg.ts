@@ -1,4 +1,6 @@
 /** Draws a statechart as SVG, in full or as an overview. */
+
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Chart } from '../chart.js';
 import { chooseLayout, type LayoutOptions } from './chooseLayout.js';
 import type { Drawing } from './drawing.js';
@@ -12,6 +14,14 @@ export interface PictureOptions extends SvgOptions, LayoutOptions {}
 export function layoutOf(chart: Chart): Promise<Drawing> {
   return chooseLayout(chart, { detail: 'full' });
 }
+
+const knownPictureOptions: KnownOptions<PictureOptions> = {
+  title: true,
+  theme: true,
+  detail: true,
+  direction: true,
+  allArrows: true,
+};
 
 /**
  * Draws every state of a chart, and every change of state as an arrow or, in a large chart, as a
@@ -34,10 +44,14 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
  * ```
  */
 export async function toSvg(chart: Chart, options: PictureOptions = {}): Promise<string> {
+  assertKnownOptions('toSvg', options, knownPictureOptions);
   return svgOf(await chooseLayout(chart, options), options.title ?? chart.name, options.theme);
 }
 
+const knownSvgOptions: KnownOptions<SvgOptions> = { title: true, theme: true };
+
 /** Draws only the top-level states of a chart, in a row, with the transitions between them. */
 export function toOverviewSvg(chart: Chart, options: SvgOptions = {}): string {
+  assertKnownOptions('toOverviewSvg', options, knownSvgOptions);
   return svgOf(rowLayout(chart), options.title ?? chart.name, options.theme);
 }

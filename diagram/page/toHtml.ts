@@ -1,4 +1,6 @@
 /** Writes a chart as one offline HTML page: the picture, and a script to explore it. */
+
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Chart } from '../chart.js';
 import { chooseLayout } from '../drawing/chooseLayout.js';
 import { svgOf } from '../drawing/svg.js';
@@ -6,11 +8,20 @@ import type { PictureOptions } from '../drawing/toSvg.js';
 import { escapeXml } from '../escaping.js';
 import { pageScript, pageStyle } from './pageParts.js';
 
+const knownPictureOptions: KnownOptions<PictureOptions> = {
+  title: true,
+  theme: true,
+  detail: true,
+  direction: true,
+  allArrows: true,
+};
+
 /**
  * Returns an HTML page in which the user can pan, zoom, search, collapse states and step through
  * events. It loads nothing from the network. Rejects if `elkjs` is needed but not installed.
  */
 export async function toHtml(chart: Chart, options: PictureOptions = {}): Promise<string> {
+  assertKnownOptions('toHtml', options, knownPictureOptions);
   const { title = chart.name, theme = 'auto' } = options;
   const picture = svgOf(await chooseLayout(chart, options), title, theme, chart);
   const data = JSON.stringify(chart).replaceAll('<', '\\u003c');

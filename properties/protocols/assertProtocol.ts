@@ -20,13 +20,15 @@
  * Limits: machines must be synchronous and deterministic. Disks are not simulated. Liveness is
  * checked only within a bounded time after the faults.
  */
+
+import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
 import { outlineOf } from '../../services/replicated/reads/listing/describeMachines.js';
 import { protocolPageRun } from '../../ui/runPage/protocolViewModel.js';
 import { assertTried, runSearch, type SearchResult } from '../search/assertLaws.js';
 import type { Case, Failure } from '../search/campaign.js';
 import {
+  assertTestOptions,
   type OptionNames,
-  suggestion,
   unreachedWarnings,
   type WarningOptions,
   Warnings,
@@ -83,7 +85,8 @@ const optionNames: OptionNames<ProtocolSearch> = {
 export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
   const { runs: runsMax = 1_000, seed = 1 } = options;
   if (!(runsMax >= 1)) throw new RangeError(`runs: ${runsMax} is not a number >= 1`);
-  const warnings = new Warnings(options, optionNames);
+  assertTestOptions('searchProtocol', options, optionNames);
+  const warnings = new Warnings(options);
   assertScheduleOptions(options);
   for (const message of definitionWarnings(options)) warnings.add(message);
   warnings.assertNone();
@@ -122,11 +125,9 @@ function* definitionWarnings({
   eventually,
   sometimes,
 }: Protocol): Generator<string> {
-  const fields = ['machine', 'persist'];
   for (const [id, node] of Object.entries(nodes)) {
     if (node.machine?.root === undefined) throw new TypeError(`nodes.${id} must be { machine }`);
-    for (const name of Object.keys(node).filter((key) => !fields.includes(key)))
-      yield `the option nodes.${id}.${name} is unknown${suggestion(name, fields)}`;
+    assertKnownOptions(`nodes.${id}`, node, { machine: true, persist: true });
   }
   for (const [name, table] of Object.entries({ always, eventually, sometimes }))
     if (typeof table === 'function')

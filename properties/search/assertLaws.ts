@@ -30,6 +30,7 @@
  */
 import * as fc from 'fast-check';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
+import { pickOptions } from '../../machines/basics/knownOptions.js';
 import type { server } from '../../machines/server.js';
 import { defaultForkCount } from '../../sim/analysis/defaultForkCount.js';
 import { type Futures, futuresOf } from '../../sim/analysis/forkAnalysis.js';
@@ -49,13 +50,14 @@ import {
   campaign,
   clearest,
   type Failure,
+  knownCampaignOptions,
 } from './campaign.js';
 import { writeReport } from './nodeFailureReport.js';
 import { type PlayOptions, play, playOn, runningSum, withTransitionCounter } from './play.js';
 import { recordCase } from './recordCase.js';
-import { type ScheduleOptions, schedules } from './schedules.js';
+import { knownScheduleOptions, type ScheduleOptions, schedules } from './schedules.js';
 import { UncheckedResults } from './uncheckedResults.js';
-import { type OptionNames, type WarningOptions, Warnings } from './warnings.js';
+import { assertTestOptions, type OptionNames, type WarningOptions, Warnings } from './warnings.js';
 
 export interface Search<C = number, R = unknown> extends ScheduleOptions<C>, WarningOptions {
   /** The state machine to replicate (default: a running sum). Requires `command`. */
@@ -143,7 +145,8 @@ const optionNames: OptionNames<Search> = {
 
 /** Searches for a schedule that violates an invariant. */
 export function search<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
-  const warnings = new Warnings(options, optionNames);
+  assertTestOptions('search', options, optionNames);
+  const warnings = new Warnings(options);
   if (options.laws?.length === 0) warnings.add('`laws` is empty, so no invariant is checked');
   if (options.model !== undefined && options.laws?.every(({ name }) => name !== 'Linearizability'))
     warnings.add('`model` is not checked, because `laws` replaces the default; use lawsFor(model)');
@@ -177,7 +180,7 @@ export function runSearch<C>(options: CampaignOptions<C>): SearchResult<C> {
   const { failuresMax = 3 } = options;
   if (!((options.runs ?? 1) > 0))
     throw new RangeError(`runs: ${options.runs} is not a number >= 1`);
-  const steps = campaign(options);
+  const steps = campaign(pickOptions(options, knownCampaignOptions));
   let result: Campaign<C> | undefined;
   for (const partialResult of steps) {
     result = partialResult;
@@ -320,7 +323,7 @@ function schedulesFor<C, R>(options: Search<C, R>) {
   if ((stateMachine === undefined) !== (command === undefined)) {
     throw new TypeError('stateMachine and command go together: pass both or neither');
   }
-  return schedules(options);
+  return schedules(pickOptions(options, knownScheduleOptions));
 }
 
 function createPlayer<C, R>(options: Search<C, R>, counter: TransitionCounter | undefined) {

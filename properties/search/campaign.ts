@@ -4,6 +4,7 @@
  * result equals that of a single machine.
  */
 import * as fc from 'fast-check';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
@@ -66,10 +67,22 @@ export interface Campaign<C = number> {
 const failuresMaxDefault = 3;
 const noTransitions: Transitions = { taken: 0, total: 0, untaken: [] };
 
+export const knownCampaignOptions: KnownOptions<CampaignOptions<any>> = {
+  schedules: true,
+  play: true,
+  runs: true,
+  seed: true,
+  shard: true,
+  failuresMax: true,
+  shrinkRunsMax: true,
+  transitions: true,
+};
+
 /** Plays a campaign, and yields the cumulative result after each run. */
 export function* campaign<C>(
   options: CampaignOptions<C>,
 ): Generator<Campaign<C>, Campaign<C>, void> {
+  assertKnownOptions('campaign', options, knownCampaignOptions);
   const { runs = 300, seed = 1, shard = { index: 0, of: 1 } } = options;
   const { failuresMax = failuresMaxDefault } = options;
   let cumulative: Campaign<C> = emptyCampaign(seed);

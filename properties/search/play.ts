@@ -1,6 +1,7 @@
 /** Runs one test case (a schedule and a seed) in the simulator, with any state machine. */
 import { fromReducer } from '../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import { clientMachine } from '../../machines/client/client.js';
 import { server } from '../../machines/server.js';
 import type { Law } from '../../sim/law.js';
@@ -29,8 +30,17 @@ export interface PlayOptions {
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
 }
 
+const knownPlayOptions: KnownOptions<PlayOptions> = {
+  laws: true,
+  machine: true,
+  clientMachine: true,
+  onEvent: true,
+};
+
 /** Plays one case to its end, or to the first violation. */
-export function play(testCase: Case, { laws = allLaws, ...machines }: PlayOptions = {}): Run {
+export function play(testCase: Case, options: PlayOptions = {}): Run {
+  assertKnownOptions('play', options, knownPlayOptions);
+  const { laws = allLaws, ...machines } = options;
   return playOn(runningSum, testCase, { laws, ...machines });
 }
 

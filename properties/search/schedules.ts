@@ -5,6 +5,7 @@
  */
 import * as fc from 'fast-check';
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ClientSettings } from '../../machines/client/clientContext.js';
 import type { Settings } from '../../machines/state/settings.js';
 import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
@@ -127,8 +128,19 @@ interface ScheduleDraft<C> {
   readonly isHarsh: boolean;
 }
 
+export const knownScheduleOptions: KnownOptions<ScheduleOptions<any>> = {
+  servers: true,
+  faults: true,
+  forMs: true,
+  windowsMax: true,
+  loadMax: true,
+  command: true,
+  query: true,
+};
+
 /** Returns a generator of schedules. Throws a TypeError for an unknown fault kind. */
 export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedules<C> {
+  assertKnownOptions('schedules', options, knownScheduleOptions);
   const { faults = faultKinds, forMs = forMsDefault, servers: requestedServers } = options;
   assertKinds(faults);
   const template = fc.oneof(

@@ -1,4 +1,6 @@
 /** Warnings of the testing functions: the reasons why a test checks less than it seems to. */
+
+import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
 import { nearestName } from '../../machines/basics/nearestName.js';
 
 export interface WarningOptions {
@@ -11,24 +13,18 @@ export interface WarningOptions {
 /** A table with every option of `T`, so that the compiler notices a missing one. */
 export type OptionNames<T> = Readonly<Record<Exclude<keyof T, keyof WarningOptions>, true>>;
 
+/** Throws for an option that is neither a key of `known` nor one of {@link WarningOptions}. */
+export function assertTestOptions(subject: string, options: object, known: object): void {
+  assertKnownOptions(subject, options, { ...known, strict: true, onWarning: true });
+}
+
 export class Warnings {
   readonly #options: WarningOptions;
   readonly #messages = new Set<string>();
   readonly #printed = new Set<string>();
 
-  /** Warns of each option that is not a key of `known`. A strict test fails at once. */
-  constructor(options: WarningOptions, known: object) {
+  constructor(options: WarningOptions) {
     this.#options = options;
-    this.checkOptions(options, known);
-  }
-
-  /** Does the same for the options of a later call. */
-  checkOptions(options: object, known: object): void {
-    const names = [...Object.keys(known), 'strict', 'onWarning'];
-    for (const name of Object.keys(options))
-      if (!names.includes(name))
-        this.add(`the option ${name} is unknown${suggestion(name, names)}`);
-    this.assertNone();
   }
 
   get messages(): string[] {
@@ -44,7 +40,7 @@ export class Warnings {
     const onWarning = (message: string): void => {
       if (!this.#printed.has(message)) this.#print(message);
     };
-    return new Warnings({ strict: this.isStrict, onWarning }, {});
+    return new Warnings({ strict: this.isStrict, onWarning });
   }
 
   add(message: string): void {

@@ -6,6 +6,7 @@ import { bootstrapStore } from '../../actors/bootstrap.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../actors/store/wal/walIdentity.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import { groupNumberMax } from '../sharding/admin/groupName.js';
 
@@ -102,8 +103,16 @@ export interface KvFounding {
   readonly folder: string;
 }
 
+const knownKvFoundingOptions: KnownOptions<KvFounding> = {
+  id: true,
+  cluster: true,
+  servers: true,
+  folder: true,
+};
+
 /** Bootstraps a server of a new cluster in an empty folder. Fails if the folder is in use. */
 export function foundKvServer(options: KvFounding, done: (error: Error | undefined) => void): void {
+  assertKnownOptions('foundKvServer', options, knownKvFoundingOptions);
   const { id, cluster, servers, folder } = options;
   const store = walStore({ disk: nodeDisk(folder) });
   store.open((error, { identity }) => {

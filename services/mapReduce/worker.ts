@@ -9,6 +9,7 @@ import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { errorMessageOf, RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../actors/time/retry.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
 import { type Assignment, type Perform, RecordFailure } from './job/assignment.js';
 import type { Job, JobSnapshot } from './job/job.js';
@@ -31,11 +32,20 @@ export interface WorkerOptions {
 /** The longest time that an idle worker waits for a task before it asks again, in ms. */
 const taskWaitMs = 5_000;
 
+const knownWorkerOptions: KnownOptions<WorkerOptions> = {
+  job: true,
+  worker: true,
+  perform: true,
+  signal: true,
+  clock: true,
+};
+
 /**
  * Runs tasks until the job ends. Returns the job's final snapshot, or undefined if aborted. Rejects
  * with the reason `ended` if the job has ended so long ago that it was removed.
  */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
+  assertKnownOptions('workOn', options, knownWorkerOptions);
   for (;;) {
     const snapshot = await workOnce(options);
     if (snapshot === undefined || snapshot.status !== 'active') return snapshot;

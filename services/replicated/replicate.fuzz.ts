@@ -32,7 +32,7 @@ function invalidCalls(
   connection: ActorConnection,
 ): [(argument: any) => unknown, readonly unknown[]][] {
   const admin = actorAdmin(connection);
-  const contexts = [[], 1, { a: null }, { a: Number.NaN }].map((context) => ({
+  const contexts = [[], 1, { a: null }, { a: { gte: '' } }, { a: Number.NaN }].map((context) => ({
     machine: 'note',
     context,
   }));
@@ -42,6 +42,8 @@ function invalidCalls(
     { cursor: 1 },
     { prefix: 1 },
     { state: 1 },
+    { state: 'unknown' },
+    { where: {} },
     { status: 'x' },
     { context: { a: 1 } },
     ...contexts,
@@ -105,6 +107,7 @@ function invalidCalls(
         { ...name, dry: true },
         { where: {} },
         { where: name },
+        { where: { machine: 'note', prefix: undefined } },
         { where: { machine: 'note' }, limit: 0 },
       ],
     ],

@@ -30,11 +30,13 @@
 
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { Surroundings } from '../../actors/applying/stateMachine.js';
-import { type KnownOptions, warnOfUnknownOptions, warnOnce } from '../../actors/basics/warnings.js';
+import { warnOnce } from '../../actors/basics/warnings.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { ListOrder } from '../operations/admin/actorAdmin.js';
+import { type ChartOutline } from '../operations/admin/chartOutline.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
 import type { FeedOptions, FeedPage } from './client/feedTypes.js';
 import type { ActorConnection } from './client/followChanges.js';
@@ -64,6 +66,7 @@ import { receiptLimits } from './model/state/ids/receipts.js';
 import { parseAddress } from './model/state/instance.js';
 import type { InstanceResult, InstanceView } from './model/state/instanceCommand.js';
 import { shardCount } from './model/state/shardMapping.js';
+import { outlineOf } from './reads/listing/describeMachines.js';
 import type { InstanceFilter } from './reads/listing/listFilter.js';
 import type { InstanceCounts } from './reads/listing/scanInstances.js';
 import type { Interrupter } from './sandbox/interrupter.js';
@@ -83,7 +86,7 @@ import {
 } from './step/machineVersions.js';
 import { type Finding, NotReplicable } from './step/validation/notReplicable.js';
 import {
-  linkedMachinesOf,
+  unknownLinksIn,
   unnamedSiblingsIn,
   validateMachine,
 } from './step/validation/validateMachine.js';
@@ -366,10 +369,10 @@ export function replicate<Ms extends MachinesByName>(
   machines: Ms,
   options: ReplicateOptions<Ms> = {},
 ): Replicated<Ms> {
-  warnOfUnknownOptions('replicate', options, knownOptions);
-  warnOfUnknownOptions('replicate: input', options.input, machines);
+  assertKnownOptions('replicate', options, knownOptions);
+  assertKnownOptions('replicate: input', options.input, machines);
   for (const [name, history] of Object.entries(options.history || {}))
-    warnOfUnknownOptions(`replicate: history.${name}`, history, knownHistoryOptions);
+    assertKnownOptions(`replicate: history.${name}`, history, knownHistoryOptions);
   const { compareEveryMs = compareEveryMsDefault, rewriteHistoryBeforeMs = 0 } = options;
   assertIntegerInRange(
     'rewriteHistoryBeforeMs',
@@ -414,7 +417,20 @@ export function replicate<Ms extends MachinesByName>(
     const name = publicNameOf(newest, storedName);
     return [name, { hosted, machine: machines[name]! }] as const;
   });
-  const access = new MachineAccess(newest, new Map(known));
+  let outlines: readonly (readonly [string, ChartOutline])[] | undefined;
+  const chartsOf = (name: string | undefined): readonly ChartOutline[] => {
+    outlines ??= releases
+      .all()
+      .flatMap((release) =>
+        [...release.machines].map(
+          ([storedName, { chart }]) => [storedName, outlineOf(chart.original.root)] as const,
+        ),
+      );
+    return outlines.flatMap(([storedName, outline]) =>
+      name === undefined || storedName === storedNameOf(newest, name) ? outline : [],
+    );
+  };
+  const access = new MachineAccess(newest, new Map(known), chartsOf);
   const actor = (connection: ActorConnection, name: string, key: string) =>
     access.actor(connection, name, key, connection?.isTolerant);
   const upgrade: Replicated<Ms>['upgrade'] = (connection, callOptions) =>
@@ -485,6 +501,13 @@ function createRelease<Ms extends MachinesByName>(
   const findings = entries.flatMap(([name, machine]) => {
     const staticFindings = validateMachine(name, machine, effects);
     if (staticFindings.length > 0) return staticFindings;
+    const mistakes = [
+      ...(unnamedSiblingsOption in options ? [] : unnamedSiblingsIn(name, machine)),
+      ...unknownLinksIn(name, machine, [
+        ...new Set([...Object.keys(machines), ...storedNames.values()]),
+      ]),
+    ];
+    if (mistakes.length > 0) return mistakes;
     const input = inputs[name] ?? ((key: string) => ({ key }));
     const storedName = storedNames.get(name) ?? name;
     const hostedMachine = new HostedMachine({
@@ -507,15 +530,6 @@ function createRelease<Ms extends MachinesByName>(
     return problems;
   });
   if (findings.length > 0) throw new NotReplicable(findings);
-  for (const [name, machine] of entries) {
-    for (const place of unnamedSiblingsIn(machine))
-      warnOnce(`${name} has several ${place}; give each an \`id\`, or a deploy may be refused`);
-    for (const child of linkedMachinesOf(machine)) {
-      if (hosted.has(storedNames.get(child) ?? child)) continue;
-      const known = Object.keys(machines).join(', ');
-      warnOnce(`${name} has instance('${child}'), but the machines are ${known}`);
-    }
-  }
   const payloads = validatePayloads(options.migratePayloads, machines, storedNames, version);
   const stepOptions = { explicitMachines, migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
   const feeds = feedsOf(options.feeds, Object.keys(machines), storedNames);
@@ -581,7 +595,7 @@ function feedsOf(
     const settings = feed === true ? {} : feed;
     if (Object(settings) !== settings)
       throw new RangeError(`feeds.${name} must be true, false or { keptBytes }`);
-    warnOfUnknownOptions(`replicate: feeds.${name}`, settings, { keptBytes: true });
+    assertKnownOptions(`replicate: feeds.${name}`, settings, { keptBytes: true });
     const { keptBytes = keptBytesDefault } = settings;
     assertIntegerInRange(`feeds.${name}.keptBytes`, keptBytes, 1_024, 2 ** 28);
     return [[storedNames.get(name) ?? name, keptBytes] as const];
@@ -640,6 +654,9 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 
 /** The key of a test-only option that creates a server's {@link Interrupter}. */
 export const interrupterOption = Symbol('how steps are interrupted');
+
+/** The key of a test-only option that allows unnamed siblings, as recorded charts may have them. */
+export const unnamedSiblingsOption = Symbol('a chart of an earlier release');
 
 const trialKey = 'a key';
 

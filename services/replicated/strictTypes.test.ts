@@ -63,7 +63,7 @@ it('checks messages, input and states', async () => {
   const sorted = machines.list(cluster, {
     machine: 'stock',
     state: ['selling', 'soldOut'],
-    context: { count: { gt: 3 } },
+    range: { count: { gt: 3 } },
     orderBy: 'count',
   });
   expect((await cluster.settled(sorted)).instances).toMatchObject([{ key: 'lamp' }]);
@@ -82,9 +82,9 @@ it('checks messages, input and states', async () => {
     // @ts-expect-error The field is another machine's.
     machines.list(cluster, { machine: 'stock', orderBy: 'article' }),
     // @ts-expect-error There is no such field.
-    machines.count(cluster, { machine: 'stock', context: { cuont: { gt: 1 } } }),
+    machines.count(cluster, { machine: 'stock', range: { cuont: { gt: 1 } } }),
     // @ts-expect-error There is no such operator.
-    machines.count(cluster, { machine: 'stock', context: { count: { above: 1 } } }),
+    machines.count(cluster, { machine: 'stock', range: { count: { above: 1 } } }),
     // @ts-expect-error One state is another machine's.
     machines.list(cluster, { machine: 'stock', state: ['soldOut', 'open'] }),
     machines.count(cluster, { state: { selling: 'online' } }),

@@ -12,7 +12,7 @@ import type {
   SnapshotFrom,
   StateValueFrom,
 } from 'xstate';
-import type { ContextFilter, ContextQuery } from '../operations/admin/actorAdmin.js';
+import type { ContextFilter, FieldRange } from '../operations/admin/actorAdmin.js';
 import type { ActorConnection } from './client/followChanges.js';
 import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
 import type { InstanceCounts } from './reads/listing/scanInstances.js';
@@ -50,13 +50,14 @@ type FieldOf<M> = M extends AnyStateMachine ? FieldPath<M> : never;
 
 export type StrictListOptions<Ms extends MachinesByName, K extends keyof Ms & string> = Omit<
   ListOptions<K>,
-  'state' | 'context' | 'orderBy'
+  'state' | 'context' | 'range' | 'orderBy'
 > & {
   readonly state?: NoInfer<StateOf<Ms[K]> | readonly StateOf<Ms[K]>[]> | undefined;
   readonly context?:
     | ContextFilter
-    | NoInfer<{ readonly [Path in FieldOf<Ms[K]>]?: ContextQuery[string] }>
+    | NoInfer<{ readonly [Path in FieldOf<Ms[K]>]?: ContextFilter[string] }>
     | undefined;
+  readonly range?: NoInfer<{ readonly [Path in FieldOf<Ms[K]>]?: FieldRange }> | undefined;
   readonly orderBy?: NoInfer<FieldOf<Ms[K]>> | undefined;
 };
 

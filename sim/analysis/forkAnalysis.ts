@@ -3,6 +3,8 @@
  * ("future") continues with different random draws. If nearly all forks from a point fail, the
  * cause lies before that point. If no fork fails, the cause lies after that point.
  */
+
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import { type ForkOptions, Simulation, type SimulationOptions } from '../simulation.js';
 
 /** The failure rates of forks of a run, by fork time. */
@@ -26,11 +28,14 @@ export interface FuturesOptions {
   readonly until: number;
 }
 
+const knownFuturesOptions: KnownOptions<FuturesOptions> = { of: true, moments: true, until: true };
+
 /** Runs the forks, each replayed from the start. Yields the results so far after each fork time. */
 export function futuresOf<C, R>(
   options: SimulationOptions<C, R>,
   futuresOptions: FuturesOptions,
 ): Generator<Futures, Futures, void> {
+  assertKnownOptions('futuresOf', futuresOptions, knownFuturesOptions);
   return futuresOfRun(new Simulation<C, R>(options), futuresOptions);
 }
 

@@ -2,6 +2,8 @@
  * A detailed recording ("film") of a run, with everything that its page and diagram show: the
  * trace, the state changes of each step, and the linearization of the history.
  */
+
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import { SimulatedGroups, type SimulatedGroupsOptions } from '../groups/simulatedGroups.js';
 import type { Law } from '../law.js';
@@ -48,6 +50,20 @@ export interface Film extends Recording {
   readonly linearization?: Linearization;
 }
 
+const knownFilmOptions: KnownOptions<FilmOptions<any, any>> = {
+  until: true,
+  model: true,
+  machine: true,
+  codec: true,
+  guards: true,
+  schedule: true,
+  seed: true,
+  stateMachine: true,
+  laws: true,
+  clientMachine: true,
+  protocolTrace: true,
+};
+
 /**
  * Runs a schedule like `simulate`, or up to `until`, and records it in detail.
  *
@@ -61,14 +77,20 @@ export interface Film extends Recording {
  * writeFileSync('run.html', toHtml(film({ schedule, seed: 1, stateMachine: runningSum })));
  * ```
  */
-export function film<C, R>({ model, ...options }: FilmOptions<C, R>): Film {
+export function film<C, R>(options: FilmOptions<C, R>): Film {
+  assertKnownOptions('film', options, knownFilmOptions);
+  const { model, until, ...simulated } = options;
   const linearize = model && ((history: readonly Operation[]) => linearizationOf(history, model));
-  return recordRun({ ...options, linearize }, (hooks) => new Simulation({ ...options, ...hooks }));
+  return recordRun(
+    { ...simulated, until, linearize },
+    (hooks) => new Simulation({ ...simulated, ...hooks }),
+  );
 }
 
 /** Runs a schedule like `simulateGroups`, or up to `until`, and records it in detail. */
 export function filmGroups<C>(options: GroupsFilmOptions<C>): Film {
-  return recordRun(options, (hooks) => new SimulatedGroups({ ...options, ...hooks }));
+  const { until: _until, linearize: _linearize, ...simulated } = options;
+  return recordRun(options, (hooks) => new SimulatedGroups({ ...simulated, ...hooks }));
 }
 
 type RecordableRun = Pick<Simulation, 'view' | 'finish' | 'runUntil' | 'result'>;

@@ -20,6 +20,7 @@
  */
 
 import { firstEntry } from '../../actors/bootstrap.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import { server as productionMachine, type ServerSnapshot } from '../../machines/server.js';
 import type { Leadership } from '../../machines/state/leadership.js';
 import { defaultSettings, type Settings } from '../../machines/state/settings.js';
@@ -162,6 +163,20 @@ export interface Exploration {
   readonly sometimes: Readonly<Record<string, number>>;
 }
 
+const knownExploreOptions: KnownOptions<ExploreOptions> = {
+  servers: true,
+  from: true,
+  prefix: true,
+  bounds: true,
+  disk: true,
+  symmetry: true,
+  laws: true,
+  settings: true,
+  machine: true,
+  nowMs: true,
+  onDepth: true,
+};
+
 /**
  * Explores all states within the bounds.
  * @throws PrefixError if an action of the prefix is not enabled
@@ -176,6 +191,8 @@ export interface Exploration {
  * ```
  */
 export function explore(options: ExploreOptions): Exploration {
+  assertKnownOptions('explore', options, knownExploreOptions);
+  assertKnownOptions('explore: bounds', options.bounds, defaultBounds);
   const { laws = figureThreeInvariants, nowMs = () => 0, onDepth = () => {} } = options;
   const bounds = { ...defaultBounds, ...options.bounds };
   const startMs = nowMs();

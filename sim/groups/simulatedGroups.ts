@@ -10,6 +10,7 @@
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import { maxOf } from '../../machines/basics/arrays.js';
 import { InvariantBroken, latestViolation } from '../../machines/basics/invariant.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import { Digest } from '../digest.js';
@@ -92,6 +93,19 @@ function traceNameOf(groupIndex: number, server: ServerId): string {
   return `g${groupIndex + 1}${server}`;
 }
 
+const knownSimulatedGroupsOptions: KnownOptions<SimulatedGroupsOptions<any>> = {
+  schedule: true,
+  seed: true,
+  stateMachine: true,
+  directions: true,
+  workload: true,
+  onEvent: true,
+  guards: true,
+  laws: true,
+  groupsLaws: true,
+  machine: true,
+};
+
 export class SimulatedGroups<C = any, R = any> {
   readonly #options: SimulatedGroupsOptions<C>;
   readonly #clock = new VirtualClock(eventsPerMsMax);
@@ -112,6 +126,7 @@ export class SimulatedGroups<C = any, R = any> {
   readonly #recoveredGroups = new Set<string>();
 
   constructor(options: SimulatedGroupsOptions<C>) {
+    assertKnownOptions('SimulatedGroups', options, knownSimulatedGroupsOptions);
     const { schedule, seed = 0, groupsLaws = [], directions, stateMachine, workload } = options;
     this.#options = options;
     const [clock, groups] = [this.#clock, this.#groups];

@@ -18,6 +18,7 @@
  */
 
 import { minOf } from '../../machines/basics/arrays.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import { valueText } from '../clients/formatValue.js';
 import { checksResultOf, type Model } from './model.js';
 import { isDone, linearizationPointsOf, type Operation } from './operation.js';
@@ -113,6 +114,8 @@ export interface Limits {
  */
 export const defaultLimits: Limits = { states: 1_000_000 };
 
+const knownLimitsOptions: KnownOptions<Limits> = { states: true };
+
 /**
  * Checks a history for linearizability, separately for each of the model's keys. Reports the first
  * key that has a violation.
@@ -139,6 +142,7 @@ export function checkLinearizable<S, I, O>(
   model: Model<S, I, O>,
   limits: Limits = defaultLimits,
 ): Verdict {
+  assertKnownOptions('checkLinearizable', limits, knownLimitsOptions);
   for (const [i, operation] of history.entries()) assertReturnsAfterCall(operation, i);
   const recorded = withoutAbsentResults(history, model);
   const orders: number[][] = [];

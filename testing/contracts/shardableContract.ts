@@ -1,7 +1,11 @@
 /** The contract tests that any `Shardable` state machine must pass, in any test runner. */
 
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { type WarningOptions, Warnings } from '../../properties/search/warnings.js';
+import {
+  assertTestOptions,
+  type WarningOptions,
+  Warnings,
+} from '../../properties/search/warnings.js';
 import type { Shardable, ShardPiece } from '../../services/sharding/shardable/shardable.js';
 import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
 import { resultKey } from '../../sim/valueKey.js';
@@ -52,7 +56,8 @@ const tests: ContractTests<ShardableUnderTest> = {
     const machine = populatedMachine(test);
     const [first, second, third] = sampleShards(machine);
     const resultBefore = queryResult(test, machine, third!);
-    const warnings = new Warnings(test, { make: true, write: true, read: true });
+    assertTestOptions('shardableContract', test, { make: true, write: true, read: true });
+    const warnings = new Warnings(test);
     if (resultBefore === queryResult(test, test.make(), third!))
       warnings.add(
         '`read` gives the same JSON before and after `write`, so lost data goes unnoticed',

@@ -3,13 +3,17 @@
  * script and styles (`browser/`) are inlined, and the page makes no network requests.
  */
 
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import { pageScript, pageStyle } from './pageParts.js';
 import { type PageOptions, type PageRun, pageRun } from './runViewModel.js';
 import { escapeXml } from './svgText.js';
 
+const knownPageOptions: KnownOptions<PageOptions> = { command: true, futures: true };
+
 /** Returns the HTML page of a run. */
 export function toHtml(film: Film, options: PageOptions = {}): string {
+  assertKnownOptions('toHtml', options, knownPageOptions);
   return pageHtml(pageRun(film, options));
 }
 

@@ -5,6 +5,8 @@
  * Writes are encoded into the open batch as they arrive. At most one batch is in flight, with one
  * write and one sync; when it is durable, the next batch follows at once. There are no timers.
  */
+
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { Entry, ServerId } from '../../../machines/state/entry.js';
 import type { LogBase } from '../../../machines/state/log.js';
 import type { Disk, DiskSpace, Done, Release } from '../disk.js';
@@ -33,6 +35,13 @@ import type { Segment } from './walSegments.js';
 import { SnapshotFiles } from './walSnapshots.js';
 import type { WalStoreOptions } from './walStoreOptions.js';
 
+const knownWalStoreOptions: KnownOptions<WalStoreOptions> = {
+  disk: true,
+  group: true,
+  segmentBytes: true,
+  segmentRecordsMax: true,
+};
+
 /**
  * Creates the production {@link LogStore} on a disk of your choice. Does no I/O until `open`.
  * Throws a RangeError for invalid limits.
@@ -46,6 +55,7 @@ import type { WalStoreOptions } from './walStoreOptions.js';
  * ```
  */
 export function walStore(options: WalStoreOptions): LogStore {
+  assertKnownOptions('walStore', options, knownWalStoreOptions);
   return new WalStore(options);
 }
 

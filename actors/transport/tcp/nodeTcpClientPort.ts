@@ -1,5 +1,6 @@
 /** The public form of `TcpClient`. It is a file of its own because `connect` must not load RxJS. */
 import type { Observable } from 'rxjs';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { Subject } from '../../observing/rxjsImports.js';
 import type { ResponseCallback } from '../pendingRequests.js';
 import type { ForwardRequest, TransportNotice } from '../transport.js';
@@ -15,6 +16,24 @@ export interface TcpClientPort {
   close(done?: () => void): void;
 }
 
+const knownTcpClientOptions: KnownOptions<TcpClientOptions> = {
+  servers: true,
+  cluster: true,
+  tls: true,
+  token: true,
+  plainTextBeyondLoopback: true,
+  handshakeMs: true,
+  reconnectMinMs: true,
+  reconnectMaxMs: true,
+  stayMs: true,
+  silenceMs: true,
+  queueBytesMax: true,
+  messageBytesMax: true,
+  requestsMax: true,
+  watchesMax: true,
+  watchHoldMs: true,
+};
+
 /**
  * Creates a client port, which dials on the first request. Throws for invalid options.
  *
@@ -29,6 +48,7 @@ export interface TcpClientPort {
  * ```
  */
 export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
+  assertKnownOptions('tcpClientPort', options, knownTcpClientOptions);
   const client = new TcpClient(options);
   const notices$ = new Subject<TransportNotice>();
   client.onNotice = (notice) => notices$.next(notice);

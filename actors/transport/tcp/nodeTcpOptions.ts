@@ -1,4 +1,6 @@
 /** Options of the TCP transport, and their defaults. */
+
+import { assertKnownOptions } from '../../../machines/basics/knownOptions.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { requestsMaxDefault } from '../pendingRequests.js';
@@ -87,7 +89,7 @@ const mebibyte = 1024 * 1024;
 
 export function tcpLimits(options: TcpOptions) {
   const { forward = {}, client = {} } = options;
-  return {
+  const limits = {
     handshakeMs: options.handshakeMs ?? handshakeMsDefault,
     reconnectMinMs: options.reconnectMinMs ?? 50,
     reconnectMaxMs: options.reconnectMaxMs ?? 1_000,
@@ -107,4 +109,7 @@ export function tcpLimits(options: TcpOptions) {
       unfinishedBytesMax: client.unfinishedBytesMax ?? 64 * mebibyte,
     },
   } as const;
+  assertKnownOptions('tcpTransport: forward', forward, limits.forward);
+  assertKnownOptions('tcpTransport: client', client, limits.client);
+  return limits;
 }

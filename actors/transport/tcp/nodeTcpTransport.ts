@@ -5,6 +5,8 @@
  * Each server dials every other server and sends its messages on that connection, so a link has one
  * direction and one order. Forward streams use separate connections.
  */
+
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import type { Message } from '../../../machines/state/messages.js';
 import { Subject } from '../../observing/rxjsImports.js';
@@ -35,6 +37,24 @@ import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpOptions.js'
 import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials } from './nodeTls.js';
 
+const knownTcpOptions: KnownOptions<TcpOptions> = {
+  listen: true,
+  tls: true,
+  plainTextBeyondLoopback: true,
+  clientToken: true,
+  remoteClientToken: true,
+  handshakeMs: true,
+  reconnectMinMs: true,
+  reconnectMaxMs: true,
+  silenceMs: true,
+  queueBytesMax: true,
+  messageBytesMax: true,
+  strangersMax: true,
+  watchesMax: true,
+  forward: true,
+  client: true,
+};
+
 /**
  * Creates a TCP transport. It does no I/O until `open`, which also reports invalid options.
  *
@@ -50,6 +70,7 @@ import { TlsCredentials } from './nodeTls.js';
  * ```
  */
 export function tcpTransport(options: TcpOptions = {}): Transport {
+  assertKnownOptions('tcpTransport', options, knownTcpOptions);
   return new TcpTransport(options);
 }
 

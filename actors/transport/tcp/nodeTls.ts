@@ -10,6 +10,7 @@ import { maxOf, minOf } from '../../../machines/basics/arrays.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { certificateName, isCertified, type PeerIdentity } from '../peerIdentity.js';
 import {
+  assertKnownTlsParts,
   describePart,
   findDefects,
   isSignedBy,
@@ -59,6 +60,7 @@ export class ReloadingTls {
     this.#onError = onError;
     this.#rules = rules;
     this.#lastLoadMs = performance.now();
+    if (typeof source !== 'function') assertKnownTlsParts('tls', source);
     this.#material = this.#parse(this.#load());
     // Report the defects asynchronously, so that the caller can subscribe to notices first.
     for (const defect of rules.defectsOf(this.#material).values())

@@ -1,6 +1,7 @@
 /** Reads certificates and keys from files, and explains why a set of them is unusable. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { assertKnownOptions } from '../../../machines/basics/knownOptions.js';
 import { readSecretFile } from './nodeSecretFile.js';
 
 /** Certificates and a key, as PEM text. */
@@ -36,6 +37,7 @@ const pathsByOptions = new WeakMap<TlsParts, TlsParts>();
 export function tlsFiles(paths: TlsOptions): () => TlsOptions;
 export function tlsFiles(paths: ListenerTlsOptions): () => ListenerTlsOptions;
 export function tlsFiles(paths: TlsParts): () => TlsParts {
+  assertKnownTlsParts('tlsFiles', paths);
   return () => readTlsFiles(paths);
 }
 
@@ -66,6 +68,10 @@ const partNames = {
   key: 'the key',
   clientCa: 'the client CA',
 } as const;
+
+export function assertKnownTlsParts(subject: string, parts: TlsParts): void {
+  assertKnownOptions(subject, parts, partNames satisfies Record<TlsPart, string>);
+}
 
 /** Names a part of the options for an error message, such as `the key in s1.key`. */
 export function describePart(options: TlsParts, part: TlsPart): string {

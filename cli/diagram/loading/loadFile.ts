@@ -52,7 +52,10 @@ export async function loadFile(
     try {
       const chart =
         charts.get(machine) ??
-        plainCopy(chartOf(machine, request), purpose === 'diff' ? code : undefined);
+        plainCopy(
+          chartOf(machine, { children: request.children }),
+          purpose === 'diff' ? code : undefined,
+        );
       charts.set(machine, chart);
       if (purpose !== 'lint') return { ...rest, chart };
       const { isExported } = rest;

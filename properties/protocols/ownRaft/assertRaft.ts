@@ -26,6 +26,7 @@ import type { LawBroken } from '../../search/assertLaws.js';
 import { campaign } from '../../search/campaign.js';
 import { minimize, removeElements } from '../../search/minimize.js';
 import {
+  assertTestOptions,
   type OptionNames,
   suggestion,
   type WarningOptions,
@@ -134,7 +135,8 @@ const smallFaultCount = 4;
  * ```
  */
 export function assertRaft(options: RaftTestOptions): RaftTestResult {
-  return runSynchronously(testRaft(options, new Warnings(options, optionNames)));
+  assertTestOptions('assertRaft', options, optionNames);
+  return runSynchronously(testRaft(options, new Warnings(options)));
 }
 
 /**
@@ -151,9 +153,8 @@ export function assertRaft(options: RaftTestOptions): RaftTestResult {
  * ```
  */
 export async function assertRaftAsync(options: AsyncRaftTestOptions): Promise<RaftTestResult> {
-  return await runAsynchronously(
-    testRaft(options, new Warnings(options, optionNames), { mustRepeat: true }),
-  );
+  assertTestOptions('assertRaftAsync', options, optionNames);
+  return await runAsynchronously(testRaft(options, new Warnings(options), { mustRepeat: true }));
 }
 
 function* testRaft(

@@ -55,7 +55,12 @@ import {
 } from '../../search/assertLaws.js';
 import type { Case } from '../../search/campaign.js';
 import { eventDescriptorsIn, isDescribed } from '../../search/eventDescriptors.js';
-import { type OptionNames, unreachedWarnings, Warnings } from '../../search/warnings.js';
+import {
+  assertTestOptions,
+  type OptionNames,
+  unreachedWarnings,
+  Warnings,
+} from '../../search/warnings.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload, type MachineWorkloadOptions } from '../shards/machineWorkload.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
@@ -152,7 +157,8 @@ export function searchActors<Ms extends MachinesByName>(
   search: ActorSearch<Ms, StartCommand<keyof Ms & string>>,
 ): ActorSearchResult {
   const { machines, command, groups = 1, servers, faults, settleMs = defaultSettleMs } = search;
-  const warnings = new Warnings(search, optionNames);
+  assertTestOptions('searchActors', search, optionNames);
+  const warnings = new Warnings(search);
   for (const name of ['invariants', 'eventually'] as const)
     if (typeof search[name] === 'function')
       warnings.add(`\`${name}\` is ignored, because it is a function and not { Name: function }`);
@@ -293,6 +299,7 @@ export function playActors<Ms extends MachinesByName>(
   search: PlayedSearch<Ms>,
   testCase: Case<readonly unknown[]> | Readonly<Record<'seed' | 'servers', number>>,
 ): Run {
+  assertTestOptions('playActors', search, optionNames);
   if ('schedule' in testCase) return runCase(search, testCase, simulateGroups);
   const schedule = { deviations: [], ...testCase } as unknown as GroupsSchedule<Requests>;
   return runCase(search, { schedule, seed: testCase.seed }, simulateGroups);

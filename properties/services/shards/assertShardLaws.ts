@@ -30,7 +30,7 @@ import {
 } from '../../search/assertLaws.js';
 import { rejectingAsyncActivities } from '../../search/asyncActivities.js';
 import type { Case } from '../../search/campaign.js';
-import { type OptionNames, Warnings } from '../../search/warnings.js';
+import { assertTestOptions, type OptionNames } from '../../search/warnings.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
@@ -94,7 +94,7 @@ const optionNames: OptionNames<AnySearch> = {
 export function searchShards<C, R, Q = never, A = never>(
   search: ShardSearch<C, R, Q, A>,
 ): SearchResult<readonly unknown[]> {
-  new Warnings(search, optionNames).assertNone();
+  assertTestOptions('searchShards', search, optionNames);
   return runSearch({ ...search, runs: search.runs ?? 100, ...shardCampaign(search as AnySearch) });
 }
 

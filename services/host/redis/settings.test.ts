@@ -35,6 +35,12 @@ describe('ConfigSettings', () => {
     expect(settings.matching(['busy-*'])).toEqual([['busy-reply-threshold', '10']]);
   });
 
+  it('does not pretend to evict keys', () => {
+    const settings = new ConfigSettings({});
+    expect(settings.set([['maxmemory-policy', 'allkeys-lru']])?.reason).toMatch('evicts no keys');
+    expect(settings.set([['maxmemory-policy', 'noeviction']])).toBeUndefined();
+  });
+
   it('does not pretend to turn on keyspace notifications', () => {
     const settings = new ConfigSettings({});
     expect(settings.set([['notify-keyspace-events', 'Ex']])?.reason).toMatch('no keyspace notif');

@@ -14,6 +14,8 @@ const addedSettingsMax = 1000;
 const textLengthMax = 4096;
 /** This setting is rejected, since the client would wait for notifications that never come. */
 const notificationSetting = 'notify-keyspace-events';
+/** Only `noeviction` is accepted, since the client would rely on a full store to make room. */
+const evictionSetting = 'maxmemory-policy';
 
 /** A setting that changes how the process behaves. */
 interface LiveSetting {
@@ -32,7 +34,7 @@ export class ConfigSettings {
     ['save', ''],
     ['appendonly', 'yes'],
     ['appendfsync', 'always'],
-    ['maxmemory-policy', 'noeviction'],
+    [evictionSetting, 'noeviction'],
     ['timeout', '0'],
     ['databases', '1'],
     [notificationSetting, ''],
@@ -76,6 +78,8 @@ export class ConfigSettings {
       if (this.#readOnlySettings.has(name)) return { name, reason: "can't set immutable config" };
       if (name === notificationSetting && value !== '')
         return { name, reason: 'this server sends no keyspace notifications' };
+      if (name === evictionSetting && value.toLowerCase() !== 'noeviction')
+        return { name, reason: 'this server evicts no keys, so the only policy is noeviction' };
       if (name.length > textLengthMax || value.length > textLengthMax) {
         return { name: name.slice(0, 40), reason: `longer than ${textLengthMax} characters` };
       }

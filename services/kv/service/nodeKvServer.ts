@@ -1,9 +1,36 @@
 /** Runs a key-value process on Node's sockets, disks and clocks. */
 
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { HostProcess, type KvServer } from '../../host/hostProcess.js';
 import { nodePlatform } from '../../host/nodePlatform.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
 import { kvService } from './kvService.js';
+
+const knownKvServerOptions: KnownOptions<KvServerOptions> = {
+  groups: true,
+  redisHost: true,
+  redisPort: true,
+  announce: true,
+  redisTls: true,
+  isForClusters: true,
+  clientBytesMax: true,
+  cluster: true,
+  servers: true,
+  listen: true,
+  folder: true,
+  id: true,
+  password: true,
+  acl: true,
+  noPasswordBeyondLoopback: true,
+  tls: true,
+  clientToken: true,
+  plainTextBeyondLoopback: true,
+  dataBytesMax: true,
+  drainMs: true,
+  settings: true,
+  protocolTrace: true,
+  holdLevel: true,
+};
 
 /**
  * Creates a key-value server. Call `start` to run it.
@@ -23,5 +50,6 @@ import { kvService } from './kvService.js';
  * ```
  */
 export function kvServer(options: KvServerOptions): KvServer {
+  assertKnownOptions('kvServer', options, knownKvServerOptions);
   return new HostProcess(options, nodePlatform(options), kvService());
 }

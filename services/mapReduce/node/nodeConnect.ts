@@ -3,6 +3,7 @@ import { createClient } from '../../../actors/client/createClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { type TlsOptions, tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import { JobRefused } from '../job/jobRefused.js';
 
@@ -26,12 +27,21 @@ export interface JobsConnection extends ActorConnection {
   stop(): Promise<void>;
 }
 
+const knownEntranceOptions: KnownOptions<Entrance> = {
+  servers: true,
+  cluster: true,
+  token: true,
+  tls: true,
+  plainTextBeyondLoopback: true,
+};
+
 /**
  * Creates a client that connects on its first request. If no server responds in time, the
  * `RaftError` gives the reason for each server. Throws {@link JobRefused} for invalid options.
  * Requests also reject with `JobRefused` if the cluster runs a different state machine.
  */
 export function connectTo(entrance: Entrance): JobsConnection {
+  assertKnownOptions('connectTo', entrance, knownEntranceOptions);
   const port = createClientPort(entrance);
   const client = createClient<any, any, any, any>({ port });
   const failureReasons = new Map<string, string>();

@@ -1,6 +1,7 @@
 /** Runs a whole job. Without a cluster, this process is the coordinator and spawns the workers. */
 import { existsSync, rmdirSync } from 'node:fs';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { JobSnapshot } from '../job/job.js';
 import { JobFolder } from '../job/jobFolder.js';
 import type { JobPlan } from '../job/jobPlan.js';
@@ -112,12 +113,34 @@ export async function runMapReduce(options: MapReduceOptions): Promise<MapReduce
   }
 }
 
+const knownMapReduceOptions: KnownOptions<MapReduceOptions> = {
+  cluster: true,
+  workers: true,
+  memoryBytes: true,
+  onProgress: true,
+  onCleared: true,
+  signal: true,
+  app: true,
+  parameters: true,
+  files: true,
+  outFolder: true,
+  reduceCount: true,
+  splitBytes: true,
+  taskTimeoutMs: true,
+  taskLimitMs: true,
+  attemptsMax: true,
+  isSkipping: true,
+  encoding: true,
+  separator: true,
+};
+
 /**
  * Submits a job and returns a handle to it. If the request is invalid, rejects with `JobRefused` or
  * `AppRefused`. If the cluster is unreachable, rejects with a `RaftError`. If the signal aborts,
  * rejects with the signal's reason. A failed submission leaves nothing behind.
  */
 export async function startMapReduce(options: MapReduceOptions): Promise<MapReduceRun> {
+  assertKnownOptions('startMapReduce', options, knownMapReduceOptions);
   const { cluster, onCleared, signal } = options;
   signal?.throwIfAborted();
   const workers = workerCount(options);

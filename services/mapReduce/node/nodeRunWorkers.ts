@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Assignment } from '../job/assignment.js';
 import { JobRefused } from '../job/jobRefused.js';
@@ -40,6 +41,14 @@ export class WorkersFailed extends Error {
   }
 }
 
+const knownRunWorkersOptions: KnownOptions<RunWorkersOptions> = {
+  cluster: true,
+  workers: true,
+  memoryBytes: true,
+  signal: true,
+  onLost: true,
+};
+
 /**
  * Runs worker processes for a cluster until the signal aborts, and resolves when they have exited.
  * Dead processes are replaced. If the cluster is unreachable, the workers wait for it. Rejects with
@@ -47,6 +56,7 @@ export class WorkersFailed extends Error {
  * the options are invalid or the cluster does not run jobs.
  */
 export async function runWorkers(options: RunWorkersOptions): Promise<void> {
+  assertKnownOptions('runWorkers', options, knownRunWorkersOptions);
   const connection = connectTo(options.cluster);
   try {
     await runWorkersAt(connection, options);

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { backoffMs } from '../../../actors/time/retry.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Perform } from '../job/assignment.js';
 import type { JobSnapshot } from '../job/job.js';
@@ -45,12 +46,20 @@ export interface RunWorkerOptions {
  */
 const delaysMs = { idle: 1_000, empty: 10_000 } as const;
 
+const knownRunWorkerOptions: KnownOptions<RunWorkerOptions> = {
+  connection: true,
+  worker: true,
+  memoryBytes: true,
+  signal: true,
+};
+
 /**
  * Runs tasks in this process until the signal aborts. The current task is finished before the
  * worker stops. For protection against a map function that hangs or exits the process, use
  * `runWorkers` instead.
  */
-export function runWorker(options: RunWorkerOptions): Promise<void> {
+export async function runWorker(options: RunWorkerOptions): Promise<void> {
+  assertKnownOptions('runWorker', options, knownRunWorkerOptions);
   const { worker = randomUUID(), memoryBytes: bytesMax } = options;
   const performInProcess = (jobName: string): Perform => createTaskRunner({ jobName, bytesMax });
   return runWorkerLoop({ ...options, worker, perform: performInProcess });

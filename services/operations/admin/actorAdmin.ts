@@ -33,8 +33,8 @@ export type FieldRange = {
   readonly [Operator in 'gt' | 'gte' | 'lt' | 'lte']?: number | bigint | Date | string | undefined;
 };
 
-/** Values or ranges of context fields, by name or dotted path. */
-export type ContextQuery = Readonly<Record<string, string | number | boolean | FieldRange>>;
+/** Ranges of indexed context fields, by name or dotted path. */
+export type RangeFilter = Readonly<Record<string, FieldRange>>;
 
 export interface ListOrder {
   /**
@@ -62,9 +62,10 @@ export interface AdminFilter {
 }
 
 /** Unlike a repair, a list also takes several states, ranges and an order. */
-export interface AdminListFilter extends Omit<AdminFilter, 'state' | 'context'>, ListOrder {
+export interface AdminListFilter extends Omit<AdminFilter, 'state'>, ListOrder {
   readonly state?: ActiveStates | readonly ActiveStates[] | undefined;
-  readonly context?: ContextQuery | undefined;
+  /** Bounds of indexed fields: `{ total: { gte: 10, lt: 20 } }`. It needs `machine`. */
+  readonly range?: RangeFilter | undefined;
 }
 
 export interface AdminPageRequest {

@@ -6,6 +6,7 @@ import { portOfClient } from '../../../actors/client/createClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { internalsOf, type ServerInternals } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { BackupError, type BackupHeader } from './backupFormat.js';
 import { BackupReader } from './backupReader.js';
 import {
@@ -34,6 +35,12 @@ export interface BackupOptions {
   readonly clock?: Clock | undefined;
 }
 
+const knownBackupOptions: KnownOptions<BackupOptions> = {
+  timeoutMs: true,
+  signal: true,
+  clock: true,
+};
+
 /**
  * Streams a backup of a running cluster. The state is captured when the first chunk is requested.
  * On failure, the iteration throws a {@link BackupError}, and the chunks so far must be discarded.
@@ -45,6 +52,7 @@ export async function* backup(
   source: BackupSource,
   options: BackupOptions = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  assertKnownOptions('backup', options, knownBackupOptions);
   const { signal, timeoutMs, clock = systemClock() } = options;
   const connections = 'execute' in source ? [['', source] as const] : Object.entries(source.groups);
   const groups = () => new Map(connections.map(([name, group]) => [name, portOf(group)]));
@@ -109,6 +117,17 @@ export interface RestoreServerOptions extends FoundOptions {
   readonly addresses?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
+const knownRestoreServerOptions: KnownOptions<RestoreServerOptions> = {
+  backup: true,
+  group: true,
+  addresses: true,
+  servers: true,
+  id: true,
+  cluster: true,
+  store: true,
+  random: true,
+};
+
 /**
  * Bootstraps an initial member of a new cluster, with the state of a backup. Call it in place of
  * `bootstrapServer` for each member, with the same backup, `cluster` and `servers`. Rejects with a
@@ -136,6 +155,7 @@ export interface RestoreServerOptions extends FoundOptions {
  * ```
  */
 export async function restoreServer(options: RestoreServerOptions): Promise<BackupHeader> {
+  assertKnownOptions('restoreServer', options, knownRestoreServerOptions);
   const { id, servers, addresses = {}, random = systemRandom() } = options;
   if (typeof options.backup !== 'function')
     throw new TypeError('backup: give a function that opens the bytes; they are read twice');

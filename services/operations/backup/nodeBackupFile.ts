@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import process from 'node:process';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { type BackupOptions, type BackupSource, backup } from './backup.js';
 import { BackupError } from './backupFormat.js';
 
@@ -12,6 +13,13 @@ export interface BackupFileOptions extends BackupOptions {
 }
 
 const attemptsMax = 3;
+
+const knownBackupFileOptions: KnownOptions<BackupFileOptions> = {
+  onProgress: true,
+  timeoutMs: true,
+  signal: true,
+  clock: true,
+};
 
 /**
  * Writes a backup of a running cluster to a file, and resolves with its size in bytes. The file
@@ -34,9 +42,11 @@ export async function backupToFile(
   path: string,
   options: BackupFileOptions = {},
 ): Promise<number> {
+  assertKnownOptions('backupToFile', options, knownBackupFileOptions);
+  const { onProgress, ...backupOptions } = options;
   for (let attempt = 1; ; attempt++) {
     try {
-      return await writeAtomically(path, backup(source, options), options.onProgress);
+      return await writeAtomically(path, backup(source, backupOptions), onProgress);
     } catch (error) {
       const isInterrupted = error instanceof BackupError && error.code === 'BACKUP_INTERRUPTED';
       if (!isInterrupted || attempt === attemptsMax) throw error;

@@ -1,5 +1,6 @@
 /** Logs the events of servers that are embedded in an app. */
 import process from 'node:process';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { EventLogger, StateChangeTracker } from './eventLogging.js';
 import { Logger, type LoggerOptions, type LogLevel, type LogRecord } from './logger.js';
 import { type Monitorable, type MonitoredServer, serversOf, sourceOf } from './source.js';
@@ -24,6 +25,8 @@ export function nodeLogger(options: LogOptions & Pick<LoggerOptions, 'sourceOf'>
   });
 }
 
+const knownLogOptions: KnownOptions<LogOptions> = { write: true, format: true, level: true };
+
 /**
  * Logs role changes and the events that need attention, as `raftchart serve` does. Accepts a
  * server, a cluster, a key-value server, or a list of them. Returns a function that stops logging.
@@ -41,6 +44,7 @@ export function nodeLogger(options: LogOptions & Pick<LoggerOptions, 'sourceOf'>
  * ```
  */
 export function logEvents(servers: Monitorable, options: LogOptions = {}): () => void {
+  assertKnownOptions('logEvents', options, knownLogOptions);
   const logger = nodeLogger(options);
   let isStopped = false;
   const log = (record: LogRecord) => isStopped || logger.log(record);

@@ -4,6 +4,7 @@ import process from 'node:process';
 import { pipeline, Readable } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
 import { systemClock } from '../../../actors/time/clock.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { fetchExchange } from '../http/fetchExchange.js';
 import { type NodeRequest, type NodeResponse, nodeExchange } from '../http/nodeExchange.js';
 import { memoryBytes } from '../memory/nodeMemory.js';
@@ -47,6 +48,17 @@ export interface MonitoringHandler {
   readonly close: () => void;
 }
 
+const knownMonitoringOptions: KnownOptions<MonitoringOptions> = { prefix: true, liveView: true };
+const knownViewOptions: KnownOptions<LiveViewOptions> = {
+  token: true,
+  adminToken: true,
+  hosts: true,
+  peers: true,
+  url: true,
+  showKeys: true,
+  actors: true,
+};
+
 /**
  * Creates the HTTP handler that monitors a server, a cluster, a key-value server, or a list of
  * them. It counts from now on, so create it before the servers start.
@@ -67,8 +79,11 @@ export interface MonitoringHandler {
  */
 export function createMonitoringHandler(
   servers: Monitorable,
-  { prefix = '', liveView: viewOptions = false }: MonitoringOptions = {},
+  options: MonitoringOptions = {},
 ): MonitoringHandler {
+  assertKnownOptions('createMonitoringHandler', options, knownMonitoringOptions);
+  assertKnownOptions('createMonitoringHandler: liveView', options.liveView, knownViewOptions);
+  const { prefix = '', liveView: viewOptions = false } = options;
   if (!/^(?:\/[^/?#]+)*$/u.test(prefix))
     throw new RangeError(`prefix: ${prefix} is not a path such as /raft`);
   const clock = systemClock();

@@ -3,6 +3,7 @@
  * because a filter that lost a field would select more instances than the operator meant.
  */
 import { asError } from '../../../actors/raftError.js';
+import { type KnownOptions, unknownOptionError } from '../../../machines/basics/knownOptions.js';
 import {
   type AdminFilter,
   type AdminListFilter,
@@ -12,27 +13,28 @@ import {
 } from '../../operations/admin/actorAdmin.js';
 import type { InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { commandLimits, resolveAddress, unpackEvent } from '../model/state/instanceCommand.js';
+import { assertKnownStates } from '../reads/listing/knownStates.js';
 import { isExtended, type ScanFilter, validateFilter } from '../reads/listing/listFilter.js';
 
-export const filterFields = [
-  'machine',
-  'prefix',
-  'state',
-  'status',
-  'condition',
-  'context',
-  'deadLetters',
-];
+export const filterFields = Object.keys({
+  machine: true,
+  prefix: true,
+  state: true,
+  status: true,
+  condition: true,
+  context: true,
+  range: true,
+  deadLetters: true,
+} satisfies KnownOptions<Omit<AdminListFilter, 'orderBy' | 'order'>>);
 export const pageFields = ['limit', 'cursor'];
 
 export type SummaryFilter = ScanFilter & Pick<AdminFilter, 'condition' | 'deadLetters'>;
 
-export function assertFields(request: unknown, fields: readonly string[]): void {
+export function assertFields(subject: string, request: unknown, fields: readonly string[]): void {
   if (typeof request !== 'object' || request === null || Array.isArray(request))
     throw new RangeError(`expected an object with the fields ${fields.join(', ')}`);
   const unknown = Object.keys(request).find((name) => !fields.includes(name));
-  if (unknown !== undefined)
-    throw new RangeError(`${unknown} is not one of the fields ${fields.join(', ')}`);
+  if (unknown !== undefined) throw unknownOptionError(subject, unknown, fields);
 }
 
 /** The machines of the cluster. It maps their names in the code to stored names, and back. */
@@ -62,6 +64,9 @@ export class Catalog {
 
   /** Every server checks the filter of a repair again, so it has only what all releases know. */
   resolveRepairFilter(filter: AdminFilter): AdminFilter {
+    for (const [name, value] of Object.entries(filter))
+      if (value === undefined)
+        throw new RangeError(`where.${name} is undefined; give it a value, or leave it out`);
     const resolved = this.resolveFilter(filter);
     if (isExtended(resolved))
       throw new RangeError(
@@ -76,8 +81,13 @@ export class Catalog {
     const states = state === undefined ? [] : [state, ...[state].flat()];
     if (prefix === '' || states.some((it) => Object.keys(it).length === 0))
       throw new RangeError('prefix and state must not be empty');
-    if (filter.context !== undefined && Object.keys(filter.context).length === 0)
-      throw new RangeError('context must not be empty');
+    for (const name of ['context', 'range'] as const)
+      if (filter[name] !== undefined && Object.keys(filter[name]).length === 0)
+        throw new RangeError(`${name} must not be empty`);
+    assertKnownStates(
+      valid,
+      this.machines.flatMap(({ name, chart }) => ((machine ?? name) === name ? chart : [])),
+    );
     if (condition !== undefined && !instanceConditions.includes(condition))
       throw new RangeError(`condition: ${condition} is not ${instanceConditions.join(' or ')}`);
     if (![undefined, true].includes(deadLetters))

@@ -133,7 +133,15 @@ class Operator {
       .filter(
         (it) => (!state || state === valueOf(it)) && (!condition || condition === conditionOf(it)),
       );
-    return [{ machine: 'tally', prefix, state, condition }, rows];
+    return [
+      {
+        machine: 'tally',
+        ...(prefix && { prefix }),
+        ...(state && { state }),
+        ...(condition && { condition }),
+      },
+      rows,
+    ];
   }
 
   async start(name: InstanceName): Promise<void> {

@@ -214,12 +214,12 @@ describe('a request', () => {
   });
 
   it.each([
-    ['forget', { where: { machine, stat: 'open' } }, 'stat is not one of'],
+    ['forget', { where: { machine, stat: 'open' } }, 'has no option "stat"'],
     ['forget', { where: { machine, prefix: '' } }, 'must not be empty'],
     ['forget', { where: { machine, state: {} } }, 'must not be empty'],
     ['forget', { where: {} }, 'must name a machine'],
-    ['forget', { where: { machine }, key: 'a' }, 'key is not one of'],
-    ['forget', { machine, key: 'a', dryrun: true }, 'dryrun is not one of'],
+    ['forget', { where: { machine }, key: 'a' }, 'has no option "key"'],
+    ['forget', { machine, key: 'a', dryrun: true }, 'has no option "dryrun"'],
     ['forget', { machine }, 'a key must be'],
     ['pause', null, 'expected an object'],
     ['send', { machine, key: 'a' }, 'an event must be'],

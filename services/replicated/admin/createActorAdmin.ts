@@ -190,7 +190,7 @@ async function listWorkers(connection: ActorConnection): Promise<readonly Worker
 
 /** Reads one group after the other. The cursor is `<position of the group>:<page>`. */
 async function dump(connection: ActorConnection, request: { readonly cursor?: string }) {
-  assertFields(request, ['cursor']);
+  assertFields('dump', request, ['cursor']);
   const groups = await groupsOf(connection);
   const match = /^(\d+):(\d+)$/u.exec(request.cursor ?? '0:0');
   const [position, page] = [Number(match?.[1]), Number(match?.[2])];
@@ -258,7 +258,7 @@ async function listSorted(
 
 /** Without an order, scans one condition after the other. The cursor is `<condition>:<address>`. */
 async function list(connection: ActorConnection, request: AdminListFilter & AdminPageRequest) {
-  assertFields(request, [...filterFields, 'orderBy', 'order', ...pageFields]);
+  assertFields('list', request, [...filterFields, 'orderBy', 'order', ...pageFields]);
   assertPage(request, listLimitMax);
   const { limit = 100, cursor, ...givenFilter } = request;
   const catalog = await readCatalog(connection);
@@ -327,7 +327,7 @@ async function start(
   connection: ActorConnection,
   request: Parameters<ActorAdmin['start']>[0],
 ): Promise<RepairResult> {
-  assertFields(request, ['machine', 'key', 'input']);
+  assertFields('start', request, ['machine', 'key', 'input']);
   const catalog = await readCatalog(connection);
   const [name, { release }, { input }] = [catalog.resolve(request), catalog, request];
   const command = toStored({ kind: 'send', ...name, events: [], start: { input }, release });
@@ -359,7 +359,7 @@ async function repair(
 ): Promise<RepairResult> {
   const targetFields = 'where' in Object(request) ? ['where', ...pageFields] : ['machine', 'key'];
   const isSend = operation === 'send';
-  assertFields(request, [...targetFields, 'dryRun', ...(ownFields[operation] ?? [])]);
+  assertFields(operation, request, [...targetFields, 'dryRun', ...(ownFields[operation] ?? [])]);
   const { dryRun = false, event, id, messages = false, hadNoEffect } = request;
   if (hadNoEffect !== undefined && typeof hadNoEffect !== 'boolean')
     throw new RangeError('hadNoEffect must be true or false');
@@ -381,7 +381,7 @@ async function repair(
     return { instances: [toPublic(outcome)] };
   }
   const { limit = Number.POSITIVE_INFINITY } = request;
-  assertFields(request.where, filterFields);
+  assertFields(`${operation}: where`, request.where, filterFields);
   const filter = catalog.resolveRepairFilter(request.where);
   const where: AdminFilter = operation === 'discard' ? { ...filter, deadLetters: true } : filter;
   if (where.machine === undefined) throw new RangeError('where must name a machine');

@@ -39,7 +39,7 @@ export async function eraseInstances(
   request: EraseRequest,
   readCatalog: () => Promise<Catalog>,
 ): Promise<EraseResult> {
-  assertFields(request, 'cursor' in Object(request) ? ['cursor'] : ['machine', 'keys']);
+  assertFields('erase', request, 'cursor' in Object(request) ? ['cursor'] : ['machine', 'keys']);
   const clock = connection.clock ?? systemClock();
   const groupNames = connection.groupNames?.() ?? [];
   const groups = (await groupsOf(connection)).map((group, n) => ({

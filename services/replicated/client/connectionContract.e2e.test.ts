@@ -256,7 +256,9 @@ async function keepsErrors({ boxOf, isWeb }: Subject): Promise<void> {
     'there is no such duty: cooking',
   ];
   const refuse = async (text: string, id?: string): Promise<void> => {
-    const error = await errorOf(boxOf(text).execute({ type: 'refuse', text }, { ...patient, id }));
+    const error = await errorOf(
+      boxOf(encodeURIComponent(text)).execute({ type: 'refuse', text }, { ...patient, id }),
+    );
     expect(error).toMatchObject({ code: 'RAFT_APPLY_THREW', outcome: 'done', message: text });
     expect([error.origin, error.reason]).toEqual(['machine', 'threw']);
     if (isWeb) return expect(error.cause).toBeUndefined();

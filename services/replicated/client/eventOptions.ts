@@ -45,9 +45,3 @@ export function eventFieldsOf(options: EventOptions | undefined): EventFields {
     ...(!snapshot && { omitsState: true }),
   };
 }
-
-export function assertStartOptions(options: object): void {
-  for (const name of ['create', 'snapshot'])
-    if (Reflect.get(options, name) === false)
-      throw new TypeError(`${name}: false is an option of execute, not of start`);
-}

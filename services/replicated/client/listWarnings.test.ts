@@ -18,17 +18,6 @@ function open(fields: readonly ('labels' | 'due')[]) {
   return { warnings, machines, cluster };
 }
 
-it.each(['list', 'count'] as const)('names the unknown options of %s', async (method) => {
-  const { warnings, machines, cluster } = open([]);
-  const call = (options: unknown) =>
-    cluster.settled<unknown>(machines[method](cluster, options as never));
-  expect(await call({ where: { due: 1 } })).toEqual(await call({}));
-  expect(warnings.splice(0).join()).toContain(`${method} has no option "where"`);
-  await expect(call('crate')).rejects.toThrow('takes an object of options');
-  for (const token of [1, 2]) await call({ token, where: undefined, limit: 1, timeoutMs: 5_000 });
-  expect(warnings).toEqual([expect.stringContaining(`${method} has no option "token"`)]);
-});
-
 it('warns of values that no filter matches, and still finds the others', async () => {
   const { warnings, machines, cluster } = open(['labels', 'due']);
   expect(warnings.splice(0).join()).toContain('context.labels of crate holds an array');

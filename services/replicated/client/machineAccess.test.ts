@@ -197,6 +197,7 @@ it('an unknown state is an error, except for a client that is tolerant or has no
   const access = new MachineAccess(
     { version: 1 } as never,
     new Map([['m', { hosted: { name: 'm' } }]]),
+    () => [],
   );
   const chartless = access.actor(setUp().connection, 'm', 'k', false);
   expect(() => chartless.resolve(state).hasTag('a')).toThrow('need the statechart');

@@ -6,16 +6,13 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
-import type { ListOrder } from '../../operations/admin/actorAdmin.js';
+import { type ChartOutline } from '../../operations/admin/chartOutline.js';
 import { keyHashOf } from '../model/state/feeds.js';
 import { parseAddress } from '../model/state/instance.js';
 import { type InstanceView, resolveAddress } from '../model/state/instanceCommand.js';
 import type { WireChange } from '../reads/feeds/readFeed.js';
-import {
-  type InstanceFilter,
-  type ScanFilter,
-  validateFilter,
-} from '../reads/listing/listFilter.js';
+import { assertKnownStates } from '../reads/listing/knownStates.js';
+import { type ScanFilter, validateFilter } from '../reads/listing/listFilter.js';
 import { type InstanceCounts, listLimitMax } from '../reads/listing/scanInstances.js';
 import {
   type Migrations,
@@ -23,7 +20,7 @@ import {
   publicNameOf,
   storedNameOf,
 } from '../step/machineVersions.js';
-import { checkListOptions } from './checkOptions.js';
+import { checkListOptions, type PageOptions } from './checkOptions.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
 import type { FeedChange, FeedOptions, FeedPage } from './feedTypes.js';
 import type { ActorConnection } from './followChanges.js';
@@ -41,10 +38,8 @@ import { storeMigration } from './storeMigration.js';
 /** The machines by their names in the code. */
 type KnownMachines = ReadonlyMap<string, Pick<ReplicatedLogicOptions, 'hosted' | 'machine'>>;
 
-interface PageOptions extends InstanceFilter, ListOrder, ReadOptions {
-  readonly limit?: number | undefined;
-  readonly cursor?: string | undefined;
-}
+/** Returns the charts that a machine's instances may have, or those of all machines. */
+type ChartsOf = (machine: string | undefined) => readonly ChartOutline[];
 
 /** How many instances of a page are migrated at a time. */
 const migrationsAtOnce = 128;
@@ -83,8 +78,10 @@ function assertPageLimit(limit: number): void {
 export class MachineAccess {
   readonly #release: Migrations;
   readonly #machines: KnownMachines;
+  readonly #chartsOf: ChartsOf;
 
-  constructor(release: Migrations, machines: KnownMachines) {
+  constructor(release: Migrations, machines: KnownMachines, chartsOf: ChartsOf) {
+    this.#chartsOf = chartsOf;
     this.#release = release;
     this.#machines = machines;
   }
@@ -160,6 +157,7 @@ export class MachineAccess {
 
   #toStoredFilter(given: PageOptions): readonly [ScanFilter, ReadOptions] {
     const [filter, readOptions] = validateFilter(given, this.#machines);
+    if (filter.state !== undefined) assertKnownStates(filter, this.#chartsOf(filter.machine));
     const machine = filter.machine && storedNameOf(this.#release, filter.machine);
     return [copyValue({ ...filter, machine }), readOptions];
   }

@@ -358,11 +358,11 @@ class ProxyClient {
       );
     }
     const wrong = this.#dice.pick([{ create: 1 }, { snapshot: 1 }]);
-    for (const call of [
-      outcomeOf(logic.execute({ type: 'add' }, wrong as never)),
-      outcomeOf(logic.start({ create: false } as never)),
-    ])
-      checkEqual('a call with a wrong option', await clock.finish(call), 'TypeError');
+    for (const [call, error] of [
+      [outcomeOf(logic.execute({ type: 'add' }, wrong as never)), 'TypeError'],
+      [outcomeOf(logic.start({ create: false } as never)), 'RangeError'],
+    ] as const)
+      checkEqual('a call with a wrong option', await clock.finish(call), error);
   }
 
   async end(key: string): Promise<void> {

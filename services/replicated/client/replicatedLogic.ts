@@ -78,7 +78,6 @@ import { checkCallOptions } from './checkOptions.js';
 import { withClusterTime } from './clusterTime.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
 import {
-  assertStartOptions,
   type EventOptions,
   eventFieldsOf,
   type NoSnapshot,
@@ -402,7 +401,6 @@ class InstanceProxy {
   }
 
   async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
-    assertStartOptions(options);
     checkCallOptions('start', options);
     const start = input === undefined ? {} : { input: copyPacked(pack(input, 'input')) };
     const result = await this.#executeSend({ events: [], start }, options);

@@ -1,7 +1,10 @@
 /** Sends requests so that every rejection reaches the caller with its origin and reason. */
+
+import { knownRequestOptions } from '../../../actors/client/asyncClient.js';
 import { type Envelope, withEnvelope } from '../../../actors/client/envelope.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
+import { pickOptions } from '../../../machines/basics/knownOptions.js';
 import { decodeRejection, isRejected } from '../model/rejectionCodec.js';
 import { reasonOfText, rejectionTextOf } from '../model/rejectionTexts.js';
 import {
@@ -30,9 +33,10 @@ export async function sendRequest<R>(
   request: object,
   options?: ReadOptions,
 ): Promise<R> {
+  const requestOptions = options && pickOptions(options, knownRequestOptions);
   let response: unknown;
   try {
-    response = await connection[method](request as never, withEnvelope(options, rejections));
+    response = await connection[method](request as never, withEnvelope(requestOptions, rejections));
   } catch (error) {
     throw withReason(error);
   }

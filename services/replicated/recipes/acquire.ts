@@ -1,6 +1,6 @@
 /** The client of a lock or semaphore: waits for a permit, then keeps renewing its lease. */
 import type { SnapshotFrom } from 'xstate';
-import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import { hasState, mayBeLate, type OwnerOptions, RecipeClient } from './recipeClient.js';
@@ -54,7 +54,7 @@ const knownOptions: KnownOptions<AcquireOptions> = {
  * ```
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
-  warnOfUnknownOptions('acquire', options, knownOptions);
+  assertKnownOptions('acquire', options, knownOptions);
   return new Acquisition(logic, options).waitUntilGranted();
 }
 
@@ -63,7 +63,7 @@ export async function tryAcquire(
   logic: SemaphoreLogic,
   options: AcquireOptions = {},
 ): Promise<Grant | undefined> {
-  warnOfUnknownOptions('tryAcquire', options, knownOptions);
+  assertKnownOptions('tryAcquire', options, knownOptions);
   return new Acquisition(logic, options).tryOnce();
 }
 

@@ -4,6 +4,7 @@
  * several is harmless, because a group keeps only the newest configuration.
  */
 
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ShardConnection } from '../../sharding/shards/moveShards.js';
 import type { shards } from '../../sharding/shards/planning/shardController.js';
 import { jsonShardCodec, type ShardCodec } from '../../sharding/shards/shardCodec.js';
@@ -20,11 +21,20 @@ export interface FollowShardsOptions<C> extends OwnerOptions {
 /** How often the controller is read again while its configuration does not change, in ms. */
 const pollIntervalMs = 5_000;
 
+const knownFollowShardsOptions: KnownOptions<FollowShardsOptions<any>> = {
+  connection: true,
+  codec: true,
+  signal: true,
+  clock: true,
+  random: true,
+};
+
 /** Forwards configurations until the signal aborts, and then rejects with the signal's reason. */
 export async function followShards<C>(
   controller: ReplicatedLogic<ReturnType<typeof shards>>,
   options: FollowShardsOptions<C>,
 ): Promise<never> {
+  assertKnownOptions('followShards', options, knownFollowShardsOptions);
   const { connection, codec = jsonShardCodec as ShardCodec<C, unknown> } = options;
   const client = new RecipeClient(options);
   const { signal } = client;

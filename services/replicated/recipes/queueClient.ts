@@ -1,6 +1,6 @@
 /** The client of a queue: pushes items, and takes them one at a time under a lease. */
 
-import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import type { Queue, TakenItem } from './queue.js';
@@ -96,7 +96,7 @@ const knownOptions: KnownOptions<TakeOptions> = {
 };
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {
-  warnOfUnknownOptions('take', options, knownOptions);
+  assertKnownOptions('take', options, knownOptions);
   const client = new RecipeClient(options);
   const leaseTimes = validateLeaseTimes(options);
   const { claim } = client;

@@ -1,6 +1,6 @@
 /** The cron client. Every server runs it, and competes for each scheduled run of a job. */
 import type { SnapshotFrom } from 'xstate';
-import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
@@ -106,7 +106,7 @@ export async function runCron(
   work: Work,
   options: RunCronOptions,
 ): Promise<void> {
-  warnOfUnknownOptions('runCron', options, knownOptions);
+  assertKnownOptions('runCron', options, knownOptions);
   const { signal } = options;
   const runner = new CronRunner(logic, work, options);
   try {

@@ -16,6 +16,8 @@ export interface StepContext {
   readonly tokenFloor?: number;
   /** Whether a delay that is not a number throws. Below feature level 10 it counts as none. */
   readonly checksDelays?: boolean;
+  /** Whether a guard that returns a promise throws. Below feature level 10, it holds. */
+  readonly refusesAsyncGuards?: boolean;
   /** True in the simulator, where the checks for nondeterminism are enabled by default. */
   readonly isSimulated?: boolean;
   /**

@@ -128,7 +128,8 @@ it.each([
   const emit = emitterOf(event);
   const options = await singleMember('shop');
   const store = walStore({ disk: nodeDisk(options.folder), segmentBytes: 65_536 });
-  await bootstrapServer({ ...options, store });
+  const { id, cluster, servers } = options;
+  await bootstrapServer({ id, cluster, servers, store });
   const server = stoppedLater(await serveMachines(replicate({ m: createMachine({}) }), options));
   emit(error);
   expect(await server.stopped.catch((thrown: unknown) => thrown)).toBe(error);

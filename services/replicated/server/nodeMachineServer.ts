@@ -106,8 +106,8 @@ async function bootstrapGroups(options: ServeMachinesOptions): Promise<void> {
     throw new RangeError(`groups: ${groups} is not an integer from 1 to ${groupNumberMax}`);
   // The first group comes last, so that its data proves that all groups are initialized.
   for (let number = groups; number >= 1; number--) {
-    const group = groupOptionsOf(options, number);
-    await bootstrapServer({ ...group, id, store: directoryStore(group.folder) });
+    const { folder, listen: _, ...group } = groupOptionsOf(options, number);
+    await bootstrapServer({ ...group, id, store: directoryStore(folder) });
   }
 }
 

@@ -1,6 +1,6 @@
 /** `serveMachines`: the library form of `raftchart serve --machines`. */
 
-import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { Replicated } from '../replicate.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
 
@@ -57,7 +57,7 @@ export async function serveMachines(
   machines: Replicated<any>,
   options: ServeMachinesOptions,
 ): Promise<MachineServer> {
-  warnOfUnknownOptions('serveMachines', options, knownOptions);
+  assertKnownOptions('serveMachines', options, knownOptions);
   // A program that only imports `raftchart/node` does not pay for loading the process.
   return (await import('./nodeMachineServer.js')).startMachineServer(machines, options);
 }

@@ -4,13 +4,10 @@
  */
 import { type AnyActorRef, type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/basics/random.js';
-import {
-  type KnownOptions,
-  warnOfUnknownOptions,
-  warnOnce,
-} from '../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { hostedActor } from '../../../machines/xstate/xstateInternals.js';
 import { digestOf } from '../model/state/instance.js';
+import { isAsyncFunction, isPromise } from '../model/synchronous.js';
 import { localProgress, withHiddenField, withProgress } from './progress.js';
 
 /** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */
@@ -256,9 +253,16 @@ const knownRetryOptions: KnownOptions<RetryOptions> = {
   when: true,
 };
 
+const knownConcurrencyOptions: KnownOptions<Exclude<AnyConcurrency, number>> = {
+  key: true,
+  limit: true,
+  total: true,
+};
+const knownRateOptions: KnownOptions<RateOptions> = { limit: true, periodMs: true, key: true };
+
 function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
-  warnOfUnknownOptions('activity', options, knownOptions);
-  warnOfUnknownOptions('activity: retry', options.retry, knownRetryOptions);
+  assertKnownOptions('activity', options, knownOptions);
+  assertKnownOptions('activity: retry', options.retry, knownRetryOptions);
   const { retry, timeoutMs, concurrency, interruptionsMax } = options;
   const { POSITIVE_INFINITY: infinity } = Number;
   if (timeoutMs !== infinity) assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
@@ -266,8 +270,7 @@ function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
   if (options.rate !== undefined) validateRate(options.rate);
   assertInRange('interruptionsMax', interruptionsMax ?? 1, 1, infinity);
   if (retry === undefined) return;
-  if (retry.when?.constructor.name === 'AsyncFunction')
-    warnOnce('retry.when is async, so every error is retried; make it synchronous');
+  if (isAsyncFunction(retry.when)) throw new TypeError('retry.when must be synchronous');
   assertInRange('retry.attempts', retry.attempts, 1, infinity);
   assertInRange('retry.delayMs', retry.delayMs ?? 0, 0, timerMsMax);
   assertInRange('retry.delayMsMax', retry.delayMsMax ?? 0, 0, timerMsMax);
@@ -277,10 +280,8 @@ function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
 
 function validateConcurrency(option: AnyConcurrency): void {
   if (typeof option !== 'object') return assertInRange('concurrency', option, 1, Infinity);
-  const { key, limit, total = 1, ...others } = option;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    throw new RangeError(`concurrency: there is no ${unknown}; known: key, limit, total`);
+  assertKnownOptions('activity: concurrency', option, knownConcurrencyOptions);
+  const { key, limit, total = 1 } = option;
   assertKeyFunction('concurrency.key', key);
   assertInRange('concurrency.limit', limit, 1, Infinity);
   assertInRange('concurrency.total', total, 1, Infinity);
@@ -289,10 +290,8 @@ function validateConcurrency(option: AnyConcurrency): void {
 function validateRate(option: RateOptions): void {
   if (Object(option) !== option)
     throw new TypeError('rate must be an object, such as { limit: 10, periodMs: 1000 }');
-  const { limit, periodMs, key, ...others } = option;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    throw new RangeError(`rate: there is no ${unknown}; known: limit, periodMs, key`);
+  assertKnownOptions('activity: rate', option, knownRateOptions);
+  const { limit, periodMs, key } = option;
   if (key !== undefined) assertKeyFunction('rate.key', key);
   assertInRange('rate.limit', limit, 1, 1_000_000);
   if (!Number.isInteger(limit))
@@ -301,7 +300,7 @@ function validateRate(option: RateOptions): void {
 }
 
 function assertKeyFunction(name: string, key: unknown): void {
-  if (typeof key !== 'function' || key.constructor.name === 'AsyncFunction')
+  if (typeof key !== 'function' || isAsyncFunction(key))
     throw new TypeError(`${name} must be a synchronous function of the input`);
 }
 
@@ -325,7 +324,7 @@ export function retryDelayMs(
 ): number | undefined {
   if (retry === undefined || failures >= retry.attempts) return undefined;
   try {
-    if (retry.when !== undefined && !retry.when(error)) return undefined;
+    if (!isRetried(retry, error)) return undefined;
     const retryAfterMs = retryAfterMsOf(error);
     if (retryAfterMs !== undefined) return Math.ceil(Math.min(retryAfterMs, timerMsMax));
   } catch (thrown) {
@@ -335,6 +334,14 @@ export function retryDelayMs(
   const growth = Math.min(factor ** (failures - 1), timerMsMax);
   const cut = ((retry.jitter ?? 0) * (digestOf(id, ` ${failures}`).low >>> 0)) / 2 ** 32;
   return Math.ceil(Math.min(delayMs * growth, delayMsMax) * (1 - cut));
+}
+
+function isRetried(retry: RetryOptions, error: unknown): boolean {
+  const result: unknown = retry.when === undefined || retry.when(error);
+  if (!isPromise(result)) return Boolean(result);
+  // Nothing awaits the promise, so its rejection would end the process.
+  result.then(undefined, () => {});
+  throw new TypeError('retry.when returned a promise, but must be synchronous');
 }
 
 /** Returns how long an error pauses its rate key, in ms. One absurd value must not stop a key. */

@@ -4,6 +4,7 @@ import { supports } from '../../../actors/capabilities.js';
 import { floorAt } from '../model/logTimeFloor.js';
 import type { Packed } from '../model/packing/pack.js';
 import { parseState } from '../model/packing/packedState.js';
+import { Rejection } from '../model/rejection.js';
 import {
   type Activity,
   type Checkpoint,
@@ -47,6 +48,7 @@ export class MachineCode {
     const [release, { address }] = [this.release(), base];
     if (delivery !== undefined) return stepDraft(release, base, delivery, options);
     const { machine, key } = parseAddress(address);
+    this.assertNewKey(key, step.origin);
     if (!step.isImplicit || !this.observesInput(machine))
       return beginDraft(release, address, input, options, step.origin);
     return beginWithKey(
@@ -78,8 +80,18 @@ export class MachineCode {
   stepContext(seed: number): StepContext {
     const { logTimeMs: at, isSimulated, onTransitions, store } = this.host;
     const tokenFloor = supports(store.semanticsLevel, 'timedTokens') ? floorAt(at) : 0;
+    const refusesAsyncGuards = supports(store.semanticsLevel, 'refusedMistakes');
     const [checksDelays, { runsOnce }] = [supports(store.semanticsLevel, 'checkedDelays'), this];
-    return { at, seed, tokenFloor, checksDelays, isSimulated, runsOnce, onTransitions };
+    return {
+      at,
+      seed,
+      tokenFloor,
+      checksDelays,
+      refusesAsyncGuards,
+      isSimulated,
+      runsOnce,
+      onTransitions,
+    };
   }
 
   draftOptions(seed: number, lastNumber: number): DraftOptions {
@@ -117,6 +129,16 @@ export class MachineCode {
     const [release, { machine }] = [this.release(), parseAddress(address)];
     const cause = release.explicitMachines?.get(machine);
     if (cause !== undefined) throw missingRejection(address, publicNameOf(release, machine), cause);
+  }
+
+  /**
+   * Other systems, such as the database of a feed's reader, may be unable to store a control
+   * character. A child's generated key ends with `origin`, and inherits its parent's characters.
+   */
+  protected assertNewKey(key: string, origin: string | undefined): void {
+    if (!/\p{Cc}/u.test(key) || (origin !== undefined && key.endsWith(origin))) return;
+    const remedy = 'encode it, for example with encodeURIComponent';
+    throw new Rejection('invalid', `a new key must not have a control character; ${remedy}`);
   }
 
   protected observesInput(machine: string): boolean {

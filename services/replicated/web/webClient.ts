@@ -1,10 +1,10 @@
 /** The browser's side of `raftchart/web`. See `webHandler.ts` for an overview. */
 
 import { type Random, systemRandom } from '../../../actors/basics/random.js';
-import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { encodeBase64 } from '../../../actors/wire/base64.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
 import { assertClientVersion } from '../step/adapting/payloadVersions.js';
 import { HttpChannel } from './client/httpChannel.js';
@@ -95,7 +95,7 @@ export function createWebClient<R = unknown, Contexts = object>(
   url: string | URL | readonly (string | URL)[],
   options: WebClientOptions = {},
 ): WebClient<R, Contexts> {
-  warnOfUnknownOptions('createWebClient', options, knownOptions);
+  assertKnownOptions('createWebClient', options, knownOptions);
   const { headers = {}, credentials = 'include', clock = systemClock() } = options;
   const { whenFailed = 'end' } = options;
   if (!['end', 'wait'].includes(whenFailed))
@@ -124,7 +124,11 @@ export function createWebClient<R = unknown, Contexts = object>(
     options.version,
   );
   return {
-    actor(machine, key, { chart } = {}) {
+    actor(machine, key, actorOptions = {}) {
+      assertKnownOptions('actor', actorOptions, { chart: true } satisfies KnownOptions<
+        typeof actorOptions
+      >);
+      const { chart } = actorOptions;
       const address = parseAddress({ machine, key });
       return new WebProxy({ channel, subscriptions, queue, whenFailed }, address, chart).logic(
         clientId,

@@ -23,8 +23,8 @@
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
  */
 
-import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { fetchExchange } from '../../operations/http/fetchExchange.js';
 import {
   type NodeRequest,
@@ -111,7 +111,7 @@ export function createWebHandler<Ms extends MachinesByName, User = undefined>(
   connection: ActorConnection,
   options: WebHandlerOptions<Ms, User> = {},
 ): WebHandler {
-  warnOfUnknownOptions('createWebHandler', options, knownOptions);
+  assertKnownOptions('createWebHandler', options, knownOptions);
   const endpoint = createEndpoint(machines, connection, options);
   const close = () => endpoint.close();
   return {
@@ -137,9 +137,9 @@ export function createEndpoint<Ms extends MachinesByName, User>(
     throw new TypeError('expected the result of replicate(), and a server, a cluster or a client');
   }
   const { origins = [], onError = logError, clock = connection.clock ?? systemClock() } = options;
+  assertKnownOptions('createWebHandler: limits', options.limits, defaultLimits);
   const limits = { ...defaultLimits, ...options.limits };
   for (const [name, value] of Object.entries(limits)) {
-    if (!(name in defaultLimits)) throw new RangeError(`limits.${name}: there is no such limit`);
     if (Number.isInteger(value) && value >= 1 && value < 2 ** 31) continue;
     throw new RangeError(`limits.${name}: ${value} is not an integer from 1 to ${2 ** 31 - 1}`);
   }

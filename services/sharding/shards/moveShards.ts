@@ -2,6 +2,7 @@
 
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardVerdict } from './controlCommands.js';
 import type { ShardsEvent } from './planning/nextConfiguration.js';
@@ -25,6 +26,12 @@ export interface MoveShardsOptions<C> {
   readonly clock?: Clock | undefined;
 }
 
+const knownMoveShardsOptions: KnownOptions<MoveShardsOptions<any>> = {
+  codec: true,
+  signal: true,
+  clock: true,
+};
+
 /**
  * Moves shards from a group to the group named `to`. Only the migrating shards are unavailable
  * meanwhile. The call rejects if the source does not own all the shards, if they are already
@@ -35,6 +42,7 @@ export async function moveShards<C>(
   { first, last, to }: Shards & { readonly to: string },
   options: MoveShardsOptions<C> = {},
 ): Promise<void> {
+  assertKnownOptions('moveShards', options, knownMoveShardsOptions);
   const { codec = jsonShardCodec as ShardCodec<C, unknown>, signal } = options;
   const { clock = systemClock() } = options;
   const result = await from.execute(codec.order({ order: 'begin', first, last, to }));
@@ -73,6 +81,8 @@ export interface PlanShardsOptions<C> {
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 
+const knownPlanShardsOptions: KnownOptions<PlanShardsOptions<any>> = { codec: true };
+
 /**
  * Applies an event to the plan in the planner group, and resolves with the new configuration.
  * Shards then migrate in the background. The call rejects if the event would change nothing, names
@@ -82,8 +92,10 @@ export interface PlanShardsOptions<C> {
 export async function planShards<C>(
   planner: Pick<ShardConnection<C>, 'execute'>,
   event: ShardsEvent,
-  { codec = jsonShardCodec as ShardCodec<C, unknown> }: PlanShardsOptions<C> = {},
+  options: PlanShardsOptions<C> = {},
 ): Promise<ShardConfiguration> {
+  assertKnownOptions('planShards', options, knownPlanShardsOptions);
+  const { codec = jsonShardCodec as ShardCodec<C, unknown> } = options;
   const result = await planner.execute(codec.order({ order: 'plan', event }));
   const response = codec.readAnswer(result) as ShardVerdict | undefined;
   if (response?.verdict === 'planned') return response.configuration;

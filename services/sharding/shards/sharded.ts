@@ -50,6 +50,7 @@ import type {
 } from '../../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { boundMembers } from '../shardable/delegateMembers.js';
 import {
@@ -263,9 +264,18 @@ export function sharded<C, R, Q, A>(
   machine: Shardable<C, R, Q, A> | Factory<Shardable<C, R, Q, A>>,
   options: ShardedOptions<C, R>,
 ): ShardedStateMachine<C, R, Q, A> | Factory<ShardedStateMachine<C, R, Q, A>> {
+  assertKnownOptions('sharded', options, knownOptions);
   if (typeof machine !== 'function') return new Sharded(machine, options).asMachine();
   return (id, surroundings) => sharded(machine(id, surroundings), options);
 }
+
+const knownOptions: KnownOptions<ShardedOptions<unknown, unknown>> = {
+  group: true,
+  isFirst: true,
+  neighbours: true,
+  codec: true,
+  probe: true,
+};
 
 type Factory<M> = (id: ServerId, surroundings?: Surroundings) => M;
 

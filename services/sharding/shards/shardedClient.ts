@@ -7,6 +7,7 @@ import { copyValue } from '../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
+import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { Shardable } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import { moveShards, type ShardConnection } from './moveShards.js';
@@ -42,6 +43,16 @@ export interface ShardedClientOptions<C, Q = never> {
 
 const timeoutMsDefault = 5_000;
 
+const knownShardedClientOptions: KnownOptions<ShardedClientOptions<any, any>> = {
+  groups: true,
+  machine: true,
+  codec: true,
+  clock: true,
+  timeoutMs: true,
+  batching: true,
+  commandFor: true,
+};
+
 export class ShardedClient<C, R, Q = never, A = never> {
   readonly clock: Clock;
   readonly #options: ShardedClientOptions<C, Q>;
@@ -49,6 +60,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   readonly #connection: RoutedConnection<C, R, Q, A>;
 
   constructor(options: ShardedClientOptions<C, Q>) {
+    assertKnownOptions('ShardedClient', options, knownShardedClientOptions);
     const { groups, machine, clock = systemClock(), timeoutMs = timeoutMsDefault } = options;
     const { apply } = machine as Partial<Shardable<C, R>>;
     this.clock = clock;

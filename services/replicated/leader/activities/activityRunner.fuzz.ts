@@ -19,12 +19,7 @@ import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { type AbortCode } from '../../model/abortReason.js';
 import { toStored } from '../../model/state/commandCodec.js';
 import { interrupterOption, type Replicated, replicate } from '../../replicate.js';
-import {
-  type ActivityOptions,
-  type AnyConcurrency,
-  activity,
-  type ProgressCall,
-} from '../../step/activity.js';
+import { activity, type ProgressCall } from '../../step/activity.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 import { attachSearch } from '../searchHooks.js';
 import { type OfferedAttempt } from './activityRun.js';
@@ -88,7 +83,7 @@ function drawOptions(dice: Dice, interruptionsMax: number) {
 }
 
 function jobMachines(
-  options: ActivityOptions<AnyConcurrency>,
+  { total: _total, limit: _limit, ...options }: ReturnType<typeof drawOptions>,
   version: number,
   before?: Replicated<any>,
 ): Replicated<any> {
@@ -109,7 +104,9 @@ function jobMachines(
     initial: 'working',
     states,
   };
-  const m = createMachine(config as never, { actors: { work: activity(async () => {}, options) } });
+  const m = createMachine(config as never, {
+    actors: { work: activity<void, string>(async () => {}, options) },
+  });
   return replicate({ m }, {
     version,
     before,

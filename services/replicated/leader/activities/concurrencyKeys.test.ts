@@ -142,7 +142,7 @@ it.each([
   [{ key: async () => '', limit: 1 }, 'concurrency.key must be a synchronous function'],
   [{ key }, 'concurrency.limit: undefined'],
   [{ key, limit: 1, total: 0 }, 'concurrency.total: 0'],
-  [{ key, limit: 1, max: 2 }, 'there is no max'],
+  [{ key, limit: 1, max: 2 }, 'has no option "max"'],
 ])('refuses the option %j', (concurrency, message) => {
   expect(() => activity(async () => {}, { concurrency } as never)).toThrow(message);
 });

@@ -108,7 +108,7 @@ it('jitter spreads the delays of jobs reproducibly, but leaves retryAfterMs alon
 
 it.each([
   [{ rate: 10 }, 'rate must be an object'],
-  [{ rate: { limit: 1, period: 1 } }, 'there is no period; known: limit, periodMs, key'],
+  [{ rate: { limit: 1, period: 1 } }, 'has no option "period"; did you mean periodMs?'],
   [{ rate: { limit: 1 } }, 'rate.periodMs: undefined'],
   [{ rate: { ...rate, limit: 0 } }, 'rate.limit: 0'],
   [{ rate: { ...rate, limit: '10' } }, 'rate.limit: "10" is not a number'],

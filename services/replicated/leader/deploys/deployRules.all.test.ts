@@ -4,7 +4,7 @@ import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { chartsInUse, describeMismatch } from '../../log/sharding/chartsInUse.js';
 import { recordedAt, StoredCharts } from '../../model/state/storedCharts.js';
-import { type Replicated, replicate } from '../../replicate.js';
+import { type Replicated, replicate, unnamedSiblingsOption } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
@@ -37,7 +37,7 @@ async function start(open: object, settings: object = {}) {
           { ...parts, actions: { ...parts.actions }, delays: { ...parts.delays } } as never,
         ),
       },
-      { ...settings, ...options },
+      { ...settings, ...options, [unnamedSiblingsOption]: true } as never,
     );
   };
   const first = machinesOf(open);
@@ -164,21 +164,6 @@ describe('names identify work', () => {
       input: 'a',
       source: 'xstate.spawn.1.m.open',
     });
-  });
-
-  it('`replicate` warns of siblings that only their order tells apart', () => {
-    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
-    for (const id of ['own', undefined])
-      replicate({
-        [`${id}`]: createMachine({
-          id: 'x',
-          invoke: [{ src: hang }, { src: hang, ...(id && { id }) }],
-        }),
-      });
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining('undefined has several invocations of inline logic in x')],
-    ]);
-    warn.mockRestore();
   });
 });
 

@@ -3,7 +3,7 @@ import { createMachine } from 'xstate';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import type { Heartbeat } from '../../model/workerProtocol.js';
-import { definitionOf, replicate } from '../../replicate.js';
+import { definitionOf, replicate, unnamedSiblingsOption } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { activitiesByKey, chartSetOf } from '../../step/adapting/skeleton.js';
 import { activityTextsOf, describeOutdated } from './outdatedWorkers.js';
@@ -12,7 +12,8 @@ import { activityTextsOf, describeOutdated } from './outdatedWorkers.js';
 function compare(ids: readonly string[], isDevelopment: boolean): string | undefined {
   const codeOf = (...functions: (() => Promise<number>)[]) => {
     const invoke = functions.map((work, n) => ({ id: ids[n], src: activity(work) }));
-    return definitionOf(replicate({ m: createMachine({ invoke } as never) })).releases;
+    const options: object = { [unnamedSiblingsOption]: true };
+    return definitionOf(replicate({ m: createMachine({ invoke } as never) }, options)).releases;
   };
   const servers = Object.assign(
     codeOf(

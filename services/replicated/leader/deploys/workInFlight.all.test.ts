@@ -6,7 +6,12 @@ import type { Instances } from '../../instances.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
-import { definitionOf, type Replicated, replicate } from '../../replicate.js';
+import {
+  definitionOf,
+  type Replicated,
+  replicate,
+  unnamedSiblingsOption,
+} from '../../replicate.js';
 import { startWorker } from '../../server/client/nodeWorker.js';
 import { activity } from '../../step/activity.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
@@ -16,7 +21,11 @@ import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { attachSearch } from '../searchHooks.js';
 
 const machinesOf = (config: object, options = {}): Replicated<any> =>
-  replicate({ m: createMachine(config as never) }, { create: { m: true }, ...options });
+  replicate({ m: createMachine(config as never) }, {
+    create: { m: true },
+    ...options,
+    [unnamedSiblingsOption]: true,
+  } as never);
 
 async function start(machines: Replicated<any>) {
   const deployment = new Deployment(machines, 1);
@@ -180,7 +189,9 @@ it.each([
       input,
       onDone: { actions: assign({ [input]: ({ event }: any) => event.output }) },
     }));
-    return replicate({ m: createMachine({ invoke } as never, { actors: { echo } }) });
+    return replicate({ m: createMachine({ invoke } as never, { actors: { echo } }) }, {
+      [unnamedSiblingsOption]: true,
+    } as object);
   };
   const { deployment, send } = await start(edition(before));
   await send('look');

@@ -14,11 +14,13 @@ import { isExtended } from '../../step/messages/links.js';
 import { Backpressure, type MachineStep } from '../../step/stepRunner.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
-/** Below feature level 10, an event creates a workflow too. */
+/** Below feature level 10, an event creates a workflow too, and a key may have any characters. */
 export class Level9Code extends MachineCode {
   protected override assertCreatable(address: string): void {
     if (this.hasCreateFalse(address)) super.assertCreatable(address);
   }
+
+  protected override assertNewKey(): void {}
 
   protected override observesInput(): boolean {
     return false;

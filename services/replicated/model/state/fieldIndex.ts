@@ -76,7 +76,7 @@ function problemText(
   const problem = `context.${path} of ${machine} holds ${kind}`;
   if (kind !== kindByTag['$date'])
     return `${problem}, which no index or filter matches; store a string, a number or a boolean`;
-  return use === 'order' ? undefined : `${problem}, which only a range such as { gte } matches`;
+  return use === 'order' ? undefined : `${problem}, which only the option range matches`;
 }
 
 /** If a field of a stored context has a value that does not suit this use, returns a message. */

@@ -3,8 +3,8 @@ import type { StateValue } from 'xstate';
 import { builtInClassOf } from '../../../../actors/basics/copyValue.js';
 import type {
   ContextFilter,
-  ContextQuery,
   ListOrder,
+  RangeFilter,
 } from '../../../operations/admin/actorAdmin.js';
 import { resolveAddress } from '../../model/state/instanceCommand.js';
 import {
@@ -31,10 +31,11 @@ export interface InstanceFilter {
   readonly status?: 'active' | 'done' | 'error' | undefined;
   /**
    * Selects instances by fields of their context: `{ customer: 'ann' }`. It needs `machine`. Values
-   * are compared as text. Unless one of the fields is in `indexes`, all instances are read. An
-   * indexed field also takes a range: `{ total: { gte: 10, lt: 20 } }`.
+   * are compared as text. Unless one of the fields is in `indexes`, all instances are read.
    */
-  readonly context?: ContextQuery | undefined;
+  readonly context?: ContextFilter | undefined;
+  /** Selects by bounds of indexed fields: `{ total: { gte: 10, lt: 20 } }`. It needs `machine`. */
+  readonly range?: RangeFilter | undefined;
 }
 
 /** Selects the instances whose field has a sort key in one of these ascending intervals. */
@@ -48,8 +49,7 @@ export interface Sort {
   readonly isDescending: boolean;
 }
 
-export interface ScanFilter extends InstanceFilter {
-  readonly context?: ContextFilter | undefined;
+export interface ScanFilter extends Omit<InstanceFilter, 'range'> {
   /** A query with ranges also has `sort`. */
   readonly ranges?: readonly KeyRange[];
   readonly sort?: Sort;
@@ -57,7 +57,7 @@ export interface ScanFilter extends InstanceFilter {
 
 /** Separates a filter from the other options. Throws if the filter is invalid. */
 export function validateFilter<T extends InstanceFilter & ListOrder>(
-  { machine, prefix, state, status, context, orderBy, order, ...rest }: T,
+  { machine, prefix, state, status, context, range, orderBy, order, ...rest }: T,
   machines: ReadonlyMap<string, unknown>,
 ): [ScanFilter, Omit<T, keyof InstanceFilter | keyof ListOrder>] {
   if (machine !== undefined) resolveAddress({ machine, key: 'any' }, machines);
@@ -72,12 +72,17 @@ export function validateFilter<T extends InstanceFilter & ListOrder>(
   if (![undefined, 'active', 'done', 'error'].includes(status)) {
     throw new RangeError(`status: ${status} is not active, done or error`);
   }
-  const conditions = context === undefined ? {} : splitContext(context);
-  const sort = sortOf({ orderBy, order }, conditions.ranges?.[0]?.path);
-  if (machine === undefined && (context ?? sort) !== undefined)
+  if (context !== undefined) assertValues(context);
+  const ranges = range === undefined ? [] : rangesOf(range);
+  const sort = sortOf({ orderBy, order }, ranges[0]?.path);
+  if (machine === undefined && (context ?? range ?? sort) !== undefined)
     throw new RangeError(
-      `${context ? 'a filter on the context' : 'a sorted list'} must name a machine`,
+      `${(context ?? range) ? 'a filter on the context' : 'a sorted list'} must name a machine`,
     );
+  const conditions = {
+    ...(context && { context: { ...context } }),
+    ...(ranges.length > 0 && { ranges }),
+  };
   return [{ machine, prefix, state, status, ...conditions, ...(sort && { sort }) }, rest];
 }
 
@@ -101,36 +106,34 @@ function sortOf({ orderBy, order }: ListOrder, rangePath: string | undefined): S
   return undefined;
 }
 
-function splitContext(context: ContextQuery): Pick<ScanFilter, 'context' | 'ranges'> {
+/** A value may come from a request, so it is never read as a range. */
+function assertValues(context: ContextFilter): void {
   if (!isRecord(context))
     throw new RangeError('context must be an object with the values of fields');
-  const values: [string, ContextFilter[string]][] = [];
-  const ranges: KeyRange[] = [];
   for (const [path, value] of Object.entries(context)) {
-    if (isRecord(value)) ranges.push({ path, intervals: intervalsOf(`context.${path}`, value) });
-    else if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
-      values.push([path, value]);
+    if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) continue;
     // JSON would drop an undefined value, and the filter would then select everything.
-    else throw invalidCondition(`context.${path}`);
+    const remedy = isRecord(value) ? `; for bounds, pass range: { ${path}: { gte } }` : '';
+    throw new RangeError(`context.${path} must be a string, a number or a boolean${remedy}`);
   }
-  if (ranges.length === 0) return { context: Object.fromEntries(values) };
-  return { context: values.length === 0 ? undefined : Object.fromEntries(values), ranges };
 }
 
-function invalidCondition(name: string): RangeError {
-  return new RangeError(
-    `${name} must be a string, a number or a boolean, or a range with gt, gte, lt or lte`,
-  );
+function rangesOf(range: RangeFilter): KeyRange[] {
+  if (!isRecord(range)) throw new RangeError('range must be an object with the bounds of fields');
+  return Object.entries(range).map(([path, bounds]) => ({
+    path,
+    intervals: intervalsOf(`range.${path}`, bounds),
+  }));
 }
 
 /** Returns the interval of numbers and that of texts, each only if all bounds apply to it. */
-function intervalsOf(name: string, range: object): Interval[] {
-  const bounds = Object.entries(range).flatMap(([operator, bound]) => {
+function intervalsOf(name: string, range: unknown): Interval[] {
+  const bounds = Object.entries(isRecord(range) ? range : {}).flatMap(([operator, bound]) => {
     if (!['gt', 'gte', 'lt', 'lte'].includes(operator))
       throw new RangeError(`${name}: ${operator} is not gt, gte, lt or lte`);
     return bound === undefined ? [] : { operator, keys: keysOf(`${name}.${operator}`, bound) };
   });
-  if (bounds.length === 0) throw invalidCondition(name);
+  if (bounds.length === 0) throw new RangeError(`${name} must have a bound: gt, gte, lt or lte`);
   const intervals = [allNumbers, allTexts].flatMap(([low, high], scale): Interval[] => {
     for (const { operator, keys } of bounds) {
       const key = keys[scale];

@@ -60,10 +60,9 @@ it.each([
   [{ gt: `${long}1`, lt: `${long}3` }, [`${long}1`, `${long}2`, `${long}3`], 'b'],
 ])('lists and counts by a value or a range (%#)', async (at, values, keys) => {
   const { keysOf, connection } = await setUp(values);
-  expect(await keysOf({ context: { at } })).toBe(keys);
-  expect((await machines.count(connection, { machine: 'm', context: { at } })).total).toBe(
-    keys.length,
-  );
+  const filter = typeof at === 'object' ? { range: { at } } : { context: { at } };
+  expect(await keysOf(filter)).toBe(keys);
+  expect((await machines.count(connection, { machine: 'm', ...filter })).total).toBe(keys.length);
 });
 
 it('selects any of several states, and does not warn of indexed dates', async () => {
@@ -85,24 +84,26 @@ it.each([
   [{ gte: 'b' }, 'a', undefined],
 ])('warns only if the range %j cannot be compared with %j', async (at, value, warning) => {
   const { query, keysOf } = await setUp([value, null]);
-  expect(await keysOf({ context: { at } })).toBe('');
+  expect(await keysOf({ range: { at } })).toBe('');
   const response = await query.mock.results.at(-1)!.value;
   expect(response.warning).toEqual(warning && expect.stringContaining(warning));
 });
 
 it.each([
   [{ orderBy: 'total' }, "add 'total' to this machine's `indexes`"],
-  [{ orderBy: 'at', context: { total: { gt: 1 } } }, 'needs an index on context.total'],
+  [{ orderBy: 'at', range: { total: { gt: 1 } } }, 'needs an index on context.total'],
   [{ orderBy: 'at', machine: undefined }, 'must name a machine'],
   [{ orderBy: ['at'] }, 'one indexed field'],
   [{ orderBy: 'at', order: 'DESC' }, 'is not asc or desc'],
   [{ order: 'desc' }, 'needs orderBy'],
-  [{ context: { at: { gt: 1, $lt: 2 } } }, '$lt is not gt, gte, lt or lte'],
-  [{ context: { at: { gt: undefined } } }, 'or a range with'],
-  [{ context: { at: day } }, 'or a range with'],
-  [{ context: { at: { gt: null } } }, 'context.at.gt must be'],
-  [{ context: { at: { gt: new Date('never') } } }, 'a valid Date'],
-  [{ context: { at: { gt: 1, lt: 'z' } } }, 'both a number and a text'],
+  [{ range: { at: { gt: 1, $lt: 2 } } }, '$lt is not gt, gte, lt or lte'],
+  [{ range: { at: { gt: undefined } } }, 'must have a bound'],
+  [{ range: { at: undefined } }, 'must have a bound'],
+  [{ context: { at: { gte: '' } } }, 'for bounds, pass range: { at: { gte } }'],
+  [{ context: { at: day } }, 'must be a string, a number or a boolean'],
+  [{ range: { at: { gt: null } } }, 'range.at.gt must be'],
+  [{ range: { at: { gt: new Date('never') } } }, 'a valid Date'],
+  [{ range: { at: { gt: 1, lt: 'z' } } }, 'both a number and a text'],
   [{ state: ['open', null] }, 'state must be'],
   [{ orderBy: 'at', cursor: 'm/a' }, 'cursor must come'],
   [{ orderBy: 'at', cursor: '/sorted/%' }, 'cursor must come'],
@@ -128,7 +129,7 @@ it('keeps a page in order if a value changes between its queries', async () => {
   expect(await keysOf({ orderBy: 'at', limit: 9 })).toBe('bca');
 });
 
-it.each([{ orderBy: 'at' }, { context: { at: { gt: 1 } } }, { state: ['open'] }])(
+it.each([{ orderBy: 'at' }, { range: { at: { gt: 1 } } }, { state: ['open'] }])(
   'neither an earlier release nor a repair ignores %j',
   async (options) => {
     const { log, query, list, admin, keysOf } = await setUp([1, 2]);

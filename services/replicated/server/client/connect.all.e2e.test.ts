@@ -154,8 +154,9 @@ describe('connect', () => {
   it('refuses a group of keys, which cannot share a cluster with machines either', async () => {
     const startStore = async (cluster: string) => {
       const options = await singleMember(cluster);
-      await bootstrapServer({ ...options, store: directoryStore(options.folder) });
-      const store = kvServer({ ...options, redisPort: options.adminPort });
+      const { folder, adminPort, ...member } = options;
+      await bootstrapServer({ ...member, store: directoryStore(folder) });
+      const store = kvServer({ ...member, folder, redisPort: adminPort });
       await new Promise((resolve) => store.start(resolve));
       onTestFinished(() => new Promise<void>((resolve) => store.stop(resolve)));
       return { address: options.servers.s1, adminPort: options.adminPort };

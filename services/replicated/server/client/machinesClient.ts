@@ -6,11 +6,13 @@ import { type CallOptions } from '../../../../actors/client/asyncClient.js';
 import { flushSenders } from '../../../../actors/client/busySenders.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
+import { type ChartOutline } from '../../../operations/admin/chartOutline.js';
 import { readCatalog } from '../../admin/createActorAdmin.js';
 import type { FeedOptions, FeedPage } from '../../client/feedTypes.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import { MachineAccess } from '../../client/machineAccess.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
+import { findUnknownState } from '../../reads/listing/knownStates.js';
 import type { InstanceCounts } from '../../reads/listing/scanInstances.js';
 import type { ListOptions, MachinesByName } from '../../replicate.js';
 import type { RemoteGroups } from './remoteGroups.js';
@@ -82,11 +84,15 @@ export async function machinesClient(
   const known = new Map<string, { readonly hosted: { readonly name: string } }>();
   const withoutCode = version === undefined ? ('unversioned' as const) : ('versioned' as const);
   const release = { version: 1, migrate: undefined, traps: false, storedNames, withoutCode };
-  const access = new MachineAccess(release, known);
+  const charts = new Map<string, ChartOutline>();
+  const chartsOf = (machine: string | undefined): readonly ChartOutline[] =>
+    [...charts].flatMap(([name, chart]) => ((machine ?? name) === name ? chart : []));
+  const access = new MachineAccess(release, known, chartsOf);
   const readNames = async (options?: CallOptions): Promise<void> => {
     const catalog = await readCatalog(connection, options);
     release.version = version ?? catalog.release;
-    for (const { name, storedName } of catalog.machines) {
+    for (const { name, storedName, chart } of catalog.machines) {
+      charts.set(name, chart);
       storedNames.set(name, storedName);
       known.set(name, { hosted: { name: storedName } });
     }
@@ -100,14 +106,20 @@ export async function machinesClient(
   };
   /** The servers may have got a machine a moment ago, so they decide whether it exists. */
   const accessFor = (name: string): MachineAccess =>
-    known.has(name) ? access : new MachineAccess(release, new Map([[name, { hosted: { name } }]]));
+    known.has(name)
+      ? access
+      : new MachineAccess(release, new Map([[name, { hosted: { name } }]]), chartsOf);
   /** Reads the names that a filter needs, and returns the filter with the time that remains. */
   const prepare = async (given: ListOptions = {}): Promise<ListOptions> => {
     // `list` and `count` explain what is wrong with such options.
     if (typeof given !== 'object' || given === null) return given;
     const deadline = new Deadline(clock, copyValue(given));
-    const { machine, signal, timeoutMs } = given;
-    if (machine === undefined || !known.has(machine)) await readNames({ signal, timeoutMs });
+    const { machine, state, signal, timeoutMs } = given;
+    const isKnown =
+      machine !== undefined &&
+      known.has(machine) &&
+      findUnknownState(state, chartsOf(machine)) === undefined;
+    if (!isKnown) await readNames({ signal, timeoutMs });
     return deadline.nextOptions();
   };
   const stop = (): Promise<void> => {

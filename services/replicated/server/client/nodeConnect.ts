@@ -1,6 +1,6 @@
 /** `connect`: the client of `raftchart dev` and `raftchart serve --machines`. */
 
-import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import type { MachinesByName } from '../../replicate.js';
 import type { ConnectedClient } from './machinesClient.js';
 import { type ConnectOptions, openClient } from './nodeOpenClient.js';
@@ -55,7 +55,7 @@ export async function connect<R extends HasMachines = HasMachines>(
   addresses: string | readonly string[],
   options: ConnectOptions = {},
 ): Promise<ConnectedClient<NonNullable<R['types']>['machines']>> {
-  warnOfUnknownOptions('connect', options, knownOptions);
+  assertKnownOptions('connect', options, knownOptions);
   const [seeds, ownOptions] = [[addresses].flat(), { ...options }];
   return openClient(seeds, ownOptions) as never;
 }

@@ -74,7 +74,14 @@ async function setUp(options: ActivityOptions = {}) {
         state.isDead ? never : connection.execute({ ...(command as object), ...omitted } as never),
       watch: (query) => connection.watch(query).then((it) => (state.isDead ? never : it)),
     };
-    const worker = startWorker(machines, link, { leaseMs, drainMs: 0, log: () => {}, ...process });
+    const {
+      src: _src,
+      version: _version,
+      poisonMs: _poisonMs,
+      isOld: _isOld,
+      ...options
+    } = process;
+    const worker = startWorker(machines, link, { leaseMs, drainMs: 0, log: () => {}, ...options });
     await run(worker.ready);
     return { ...worker, calls, kill, state };
   };

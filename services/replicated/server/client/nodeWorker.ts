@@ -4,10 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import process from 'node:process';
 import { oneLine } from '../../../../actors/basics/sanitizeText.js';
-import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
 import { urgentCall } from '../../../../actors/client/asyncClient.js';
 import { type Clock, systemClock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
+import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
 import {
   type MonitoringHandler,
@@ -87,7 +87,7 @@ export function startWorker(
   connection: ActorConnection,
   options: ActivityWorkerOptions = {},
 ): ActivityWorker {
-  warnOfUnknownOptions('startWorker', options, knownOptions);
+  assertKnownOptions('startWorker', options, knownOptions);
   if (typeof machines?.createWorker !== 'function')
     throw new TypeError('expected the result of replicate()');
   if (typeof connection?.watch !== 'function')

@@ -1,6 +1,6 @@
 /** `devServer`: the library form of `raftchart dev`. */
 
-import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import type { MachinesByName, Replicated } from '../../replicate.js';
 import type { DevServer, DevServerOptions } from './devServer.js';
 
@@ -33,6 +33,6 @@ export async function devServer<Ms extends MachinesByName, User = undefined>(
   machines: Replicated<Ms>,
   options: DevServerOptions<Ms, User> = {},
 ): Promise<DevServer> {
-  warnOfUnknownOptions('devServer', options, knownOptions);
+  assertKnownOptions('devServer', options, knownOptions);
   return (await import('./nodeReloadingServer.js')).loadMachines(machines, options);
 }

@@ -28,6 +28,7 @@ import {
 } from '../../../../machines/xstate/xstateInternals.js';
 import { childLogicsOf, isMachine } from '../../model/packing/childLogic.js';
 import type { ActionLabels } from '../../model/state/storedCharts.js';
+import { writtenGuard } from '../evaluation/checkedGuards.js';
 import { contains } from '../evaluation/finishedWork.js';
 import { entryActionsOf, initialActionsOf } from '../evaluation/stateEntry.js';
 import { hashOfConfig, hashOfLogic } from './inlineLogic.js';
@@ -114,7 +115,7 @@ function hashOfTransitions(list: readonly TransitionDefinition[]): string {
   return hashOfConfig(
     list.map(({ target, guard, reenter, actions }) => [
       target?.map(({ key }) => key),
-      hashOfPart(guard),
+      hashOfPart(writtenGuard(guard)),
       reenter,
       actions.flatMap((action) => labelsOf(action, {})),
     ]),

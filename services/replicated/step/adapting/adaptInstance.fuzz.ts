@@ -19,7 +19,12 @@ import { toStored } from '../../model/state/commandCodec.js';
 import { type Instance } from '../../model/state/instance.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { type ComputedDraft } from '../../model/stepResult.js';
-import { definitionOf, type Replicated, replicate } from '../../replicate.js';
+import {
+  definitionOf,
+  type Replicated,
+  replicate,
+  unnamedSiblingsOption,
+} from '../../replicate.js';
 import {
   type AfterPlan,
   type ChartPlan,
@@ -36,7 +41,7 @@ import { upgradeDraft } from './adaptInstance.js';
 import { oncePerShape } from './fittingShapes.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
-const create = { m: true };
+const common = { create: { m: true }, [unnamedSiblingsOption]: true };
 
 interface Deploy {
   readonly edit: keyof typeof chartEdits;
@@ -296,7 +301,7 @@ function tryEdit(
   const hasOldCode = migrates && dice.oneIn(2);
   const deploy = { edit, old, next, migrates, hasOldCode, nowMs: clock.wallMs() };
   const options = { version: 2, migrate: migrationOf(deploy), ...(hasOldCode && { before }) };
-  const second = replicate({ m: machineFrom(next) }, { create, ...(migrates && options) });
+  const second = replicate({ m: machineFrom(next) }, { ...common, ...(migrates && options) });
   const [{ releases }, instances] = [definitionOf(second), [...store.table.instances()]];
   const unfit = instances.filter((it) => !checkAdaptation(deploy, store, it, releases));
   for (const instance of unfit) {
@@ -319,7 +324,7 @@ function checkSwitchedTimers(deploy: Deploy, oldStore: InstanceStore, group: Ins
 
 export async function playSingleEdits(dice: Dice): Promise<void> {
   const old = drawChart(dice);
-  const first = replicate({ m: machineFrom(old) }, { create });
+  const first = replicate({ m: machineFrom(old) }, common);
   const group = new InstantGroup(first);
   const { clock, store, connection } = group;
   populate(dice, group, old);

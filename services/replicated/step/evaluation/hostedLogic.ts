@@ -10,6 +10,7 @@ import { keepingIdentity, link, sharedPathsOf } from '../../model/packing/shared
 import { running } from '../../sandbox/stepContext.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { checkDelaysOf } from './checkedDelays.js';
+import { checkGuardsOf } from './checkedGuards.js';
 import { withPlannedTransitions } from './precomputedTransitions.js';
 
 export type HostedLogic =
@@ -51,6 +52,7 @@ let canPlan: boolean | undefined;
 function hostMachine(original: AnyStateMachine): HostedChart {
   const machine = isolatedCopy(original);
   checkDelaysOf(machine);
+  checkGuardsOf(machine);
   const isOrderSensitive = hasEventlessRegion(original.root, false);
   canPlan ??= keepsBehaviour(withPlannedTransitions);
   const logic = canPlan ? withPlannedTransitions(machine) : machine;

@@ -6,7 +6,7 @@ import {
   type OutputFrom,
   type PromiseActorLogic,
 } from 'xstate';
-import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import { type ChildKey, withLinkDefinition } from '../../../../machines/xstate/replicatedParts.js';
 
 export interface InstanceOptions {
@@ -70,7 +70,7 @@ export function instance<Child extends AnyStateMachine = AnyStateMachine>(
     throw new TypeError('instance() takes the name that a machine has in replicate()');
   if (key === '' || !['undefined', 'string', 'function'].includes(typeof key))
     throw new TypeError(`instance('${machine}'): the key must be a non-empty string or a function`);
-  warnOfUnknownOptions('instance', options, knownOptions);
+  assertKnownOptions('instance', options, knownOptions);
   const { droppable } = options;
   if (droppable !== undefined && typeof droppable !== 'boolean')
     throw new TypeError(`instance('${machine}'): droppable must be true or false`);

@@ -347,14 +347,16 @@ describe("the children of a parent's last step", () => {
   });
 });
 
-it('replicate warns of an instance() that names no machine', () => {
+it('replicate refuses an instance() that names no machine', () => {
   const nested = createMachine({ on: { go: { actions: spawnChild(instance('shipmnet')) } } });
   const actors = { nested, current: instance('shipment'), stored: instance('parcel') };
   const machines = { order: setup({ actors }).createMachine({}), shipment: createMachine({}) };
-  replicate(machines, { storedAs: { shipment: 'parcel' } });
-  expect(vi.mocked(console.warn).mock.calls).toEqual([
-    ["raftchart: order has instance('shipmnet'), but the machines are order, shipment"],
-  ]);
+  const findings = [
+    expect.objectContaining({ reason: expect.stringContaining("instance('shipmnet')") }),
+  ];
+  expect(() => replicate(machines, { storedAs: { shipment: 'parcel' } })).toThrow(
+    expect.objectContaining({ findings }),
+  );
 });
 
 describe('a parent', () => {
@@ -392,7 +394,7 @@ describe('a parent', () => {
     'needs one retry for several children with a broken %s',
     async (name) => {
       const src = createMachine({
-        invoke: ['c', 'd', 'e'].map((key) => ({ src: instance('child', key) })),
+        invoke: ['c', 'd', 'e'].map((key) => ({ id: key, src: instance('child', key) })),
       });
       const { run, show, broken, children } = await start({ src, onError: undefined });
       broken.add(name);
@@ -406,7 +408,6 @@ describe('a parent', () => {
   );
 
   it.each([
-    [{ src: instance('nobody') }, 'there is no machine nobody'],
     [{ src: instance('child', () => 7 as never) }, 'but is of type number'],
     [{ src: instance('child', 'k'.repeat(1_025)) }, 'but has 1025'],
     [{ input: 'x'.repeat(300_000) }, 'the input of child/c has 300033 characters'],
@@ -444,7 +445,6 @@ describe('a deploy', () => {
   });
 
   it.each([
-    [{ src: instance('nobody') }, 'there is no machine nobody'],
     [{ input: 'x'.repeat(300_000) }, 'the input of child/c has'],
     [
       { src: createMachine({ entry: sendToInstance('nobody', 'k', { type: 'a' }) }) },

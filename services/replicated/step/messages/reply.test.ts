@@ -159,7 +159,7 @@ it('names wrong arguments', async () => {
   expect(() => Reflect.apply(reply, undefined, ['a', 'b'])).toThrow('reply takes one argument');
   for (const name of ['create', 'snapshot']) {
     await expect(logic.execute(take, { [name]: 'no' })).rejects.toThrow(`${name} must be true or`);
-    await expect(logic.start({ [name]: false })).rejects.toThrow('an option of execute');
+    await expect(logic.start({ [name]: false })).rejects.toThrow(`start has no option "${name}"`);
   }
   expect(() => open({ create: false as never })).toThrow('as in { desk: false }');
   expect(() => open({ create: { dusk: false } as never })).toThrow('there is no machine dusk');

@@ -8,7 +8,7 @@ import {
   type MachineContext,
   type ParameterizedObject,
 } from 'xstate';
-import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
+import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import { computedEvent } from '../../../../machines/xstate/computedEvent.js';
 import { messageType } from '../../../../machines/xstate/replicatedParts.js';
 import type { Message } from '../../model/state/instance.js';
@@ -97,7 +97,7 @@ export function sendToInstance<
   event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
   options: MessageOptions = {},
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
-  warnOfUnknownOptions('sendToInstance', options, knownOptions);
+  assertKnownOptions('sendToInstance', options, knownOptions);
   const { droppable, returnUnhandled, create } = options;
   if (create !== undefined && typeof create !== 'boolean')
     throw new TypeError('sendToInstance: create must be true or false');

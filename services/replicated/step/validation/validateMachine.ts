@@ -8,6 +8,7 @@ import { linkDefinitionOf } from '../../../../machines/xstate/replicatedParts.js
 import {
   type BuiltInFunction,
   builtInActionTypes,
+  defaultInvokeId,
   implementationsOf,
   invokedSources,
   isBuiltInAction,
@@ -19,6 +20,7 @@ import {
 } from '../../../../machines/xstate/xstateInternals.js';
 import { childLogicsOf, inlinePlacesOf, isMachine } from '../../model/packing/childLogic.js';
 import { pack } from '../../model/packing/pack.js';
+import { isAsyncFunction } from '../../model/synchronous.js';
 import { activityDefinitionOf } from '../activity.js';
 import type { Finding } from './notReplicable.js';
 
@@ -51,25 +53,60 @@ export function linkedMachinesOf(root: AnyStateMachine): ReadonlySet<string> {
   return names;
 }
 
-/** Describes the places in a machine and its children where only their order tells work apart. */
-export function unnamedSiblingsIn(root: AnyStateMachine): readonly string[] {
-  const [machines, found] = [new Set([root]), new Set<string>()];
+/** Finds the places in a machine and its children where only their order tells work apart. */
+export function unnamedSiblingsIn(name: string, root: AnyStateMachine): readonly Finding[] {
+  const [machines, findings] = [new Set([root]), [] as Finding[]];
+  const report = (state: string, work: string, remedy: string): void => {
+    const reason = `a deploy could not tell its ${work} apart`;
+    findings.push({ machine: name, state, reason, remedy });
+  };
   for (const machine of machines) {
     for (const logic of childLogicsOf(machine).values()) if (isMachine(logic)) machines.add(logic);
     const places = [...inlinePlacesOf(machine).values()]
       .filter(({ trigger, id, storedAs }) => trigger !== 'invoke' && !id && !storedAs)
-      .map(({ state, trigger }) => `spawns of inline logic in ${state} (${trigger})`);
+      .map(({ state, trigger }) => `${state}, ${trigger}`);
+    const remedy = 'give each a fixed `id` in a deploy of its own, or name its logic in setup()';
+    for (const place of repeatedIn(places)) report(place, 'spawns of inline logic', remedy);
     const nodes: AnyStateNode[] = [machine.root];
     for (const node of nodes) {
       for (const child of Object.values<AnyStateNode>(node.states)) nodes.push(child);
-      for (const { src } of node.invoke.filter((_, n) => writtenInvokeId(node, n) === undefined))
-        places.push(
-          `invocations of ${isInline(src) ? 'inline logic' : (src as string)} in ${node.id}`,
+      const unnamed = node.invoke.flatMap(({ src }, n) => {
+        const logic = isInline(src) ? 'inline logic' : (src as string);
+        return writtenInvokeId(node, n) === undefined
+          ? { logic, id: defaultInvokeId(node.id, n) }
+          : [];
+      });
+      for (const logic of repeatedIn(unnamed.map((it) => it.logic))) {
+        const ids = unnamed.flatMap((it) => (it.logic === logic ? `id: '${it.id}'` : []));
+        report(
+          node.id,
+          `invocations of ${logic}`,
+          `give them, in their order, ${ids.join(' and ')}`,
         );
+      }
     }
-    for (const [n, place] of places.entries()) if (places.indexOf(place) < n) found.add(place);
   }
-  return [...found];
+  return findings;
+}
+
+function repeatedIn(texts: readonly string[]): ReadonlySet<string> {
+  return new Set(texts.filter((text, n) => texts.indexOf(text) < n));
+}
+
+/** Finds the calls of `instance()` that name none of these machines. */
+export function unknownLinksIn(
+  name: string,
+  root: AnyStateMachine,
+  known: readonly string[],
+): readonly Finding[] {
+  return [...linkedMachinesOf(root)]
+    .filter((child) => !known.includes(child))
+    .map((child) => ({
+      machine: name,
+      state: root.id,
+      reason: `instance('${child}') names an unknown machine`,
+      remedy: `pass it to replicate(), or use one of ${known.join(', ')}`,
+    }));
 }
 
 /** Whether a machine uses a feature that requires version 4 of the step semantics. */
@@ -209,6 +246,15 @@ class MachineValidator {
     const name = nameOf(guard);
     const implementation = name === undefined ? guard : this.#implementations.guards[name];
     if (implementation === undefined) return this.#reportMissing(location, 'guard', name!);
+    if (isAsyncFunction(implementation)) {
+      const label = name === undefined ? 'a guard' : `guard ${name}`;
+      const reason = `${label} is async, so it would always hold`;
+      this.#report(
+        location,
+        reason,
+        'make it synchronous, or invoke an activity() and guard its onDone',
+      );
+    }
     for (const part of (implementation as BuiltInFunction).guards ?? [])
       this.#checkGuard(location, part);
   }

@@ -15,7 +15,6 @@ import type { Cancel } from '../../../../actors/time/clock.js';
 import { checkCallOptions } from '../../client/checkOptions.js';
 import { withClusterTime } from '../../client/clusterTime.js';
 import {
-  assertStartOptions,
   type EventOptions,
   eventFieldsOf,
   type NoSnapshot,
@@ -226,7 +225,6 @@ export class WebProxy {
   }
 
   async #start({ input, id, ...options }: { readonly input?: unknown } & WebExecuteOptions = {}) {
-    assertStartOptions(options);
     checkCallOptions('start', options);
     const start = input === undefined ? {} : { input: packCopy(input, 'input') };
     const submission = { start, events: [], id };

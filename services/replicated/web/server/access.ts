@@ -65,8 +65,9 @@ export interface View {
 export interface AccessRules<Ms extends MachinesByName, User> {
   /**
    * Returns the user of a request, for example from a cookie. If it returns undefined or null, the
-   * request is rejected. If the user is an id or has an `id`, idempotency keys and the limit on
-   * open requests apply per user. An id is a primitive, plain data, or an object with `toString`.
+   * request is rejected. The user must be an id, have an `id`, or be `true` if it is anonymous.
+   * Idempotency keys and the limit on open requests apply per id. An id is a primitive or an object
+   * with `toString`, and the field `id` may also be plain data.
    */
   readonly identify?: (
     request: WebRequest,

@@ -316,7 +316,7 @@ it('a handler refuses options that would not limit or protect it', () => {
     create({ origins: ['https://a'], limits: { actorsMax: 1, transferMs: 2 ** 31 - 1 } }),
   ).toBeInstanceOf(HttpEndpoint);
   for (const limits of [{ actorMax: 1 }, { actorsMax: 0 }, { transferMs: 2 ** 31 }])
-    expect(() => create({ limits })).toThrow('limits.');
+    expect(() => create({ limits })).toThrow(/limits[. ]/u);
   expect(() => create({ origins: ['*'] })).toThrow('not an origin');
   expect(() => create({}, Promise.resolve())).toThrow(TypeError);
 });

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { scopeOf, userIdOf } from './userId.js';
 
-it.each([true, { name: 'ann' }])('the user %j has no id', (user) => {
-  expect(userIdOf(user)).toBeUndefined();
+it('only `true` is a user without an id', () => {
+  expect(userIdOf(true)).toBeUndefined();
+  for (const user of [{ sub: 'ann' }, { id: null }, ['ann']])
+    expect(() => userIdOf(user)).toThrow('a user without an id');
 });
 
 it('users with different ids have different scopes of a bounded length', () => {

@@ -4,12 +4,14 @@ import { pack } from '../../model/packing/pack.js';
 import { digestOf, formatDigest } from '../../model/state/instance.js';
 import { idLengthMax } from '../protocol.js';
 
-/** Returns undefined for a user without an id. Throws if the id cannot be told from others. */
+/** Returns undefined for `true`, the anonymous user. Throws unless a user can be told apart. */
 export function userIdOf(user: unknown): string | undefined {
   if (typeof user === 'boolean') return undefined;
   const { id } = Object(user) as { readonly id?: unknown };
   if (id !== undefined && id !== null) return textOf(id);
-  return hasOwnText(user) || user instanceof Uint8Array ? textOf(user) : undefined;
+  if (hasOwnText(user) || user instanceof Uint8Array) return textOf(user);
+  const remedy = 'return one such as { id: claims.sub, ...claims }, or true for an anonymous user';
+  throw new TypeError(`identify() returned a user without an id; ${remedy}`);
 }
 
 function textOf(id: unknown): string {

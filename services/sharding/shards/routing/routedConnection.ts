@@ -5,10 +5,12 @@
 
 import { copyValue } from '../../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
-import { sendInEnvelope, withoutEnvelope } from '../../../../actors/client/envelope.js';
+import { knownRequestOptions } from '../../../../actors/client/asyncClient.js';
+import { sendInEnvelope } from '../../../../actors/client/envelope.js';
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
+import { assertKnownOptions, pickOptions } from '../../../../machines/basics/knownOptions.js';
 import { type ShardConnection, shardsAt } from '../moveShards.js';
 import { MachineRouter, type MachineRouterOptions } from './machineRouter.js';
 import { OwnerLoader } from './ownerLoader.js';
@@ -90,12 +92,13 @@ export class RoutedConnection<C, R, Q, A> {
 
   #call<T>(kind: RequestKind, request: C | Q, options: ReadOptions | undefined): Promise<T> {
     // A group's connection must not apply the envelope again.
-    const inner = options && withoutEnvelope(options);
+    const inner = options && pickOptions(options, knownRequestOptions);
     // The request is encoded only when it leaves its queue, and again after each redirect.
     return sendInEnvelope(request, options, (it) =>
-      promiseOf<T>((done) =>
-        this.#submit(this.router.createCall(kind, copyValue(it), done, inner)),
-      ),
+      promiseOf<T>((done) => {
+        assertKnownOptions(kind, options, knownRequestOptions);
+        this.#submit(this.router.createCall(kind, copyValue(it), done, inner));
+      }),
     );
   }
 

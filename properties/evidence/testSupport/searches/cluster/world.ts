@@ -9,6 +9,7 @@ import {
   definitionOf,
   type Replicated,
   replicate,
+  unnamedSiblingsOption,
 } from '../../../../../services/replicated/replicate.js';
 import type { ConnectedClient } from '../../../../../services/replicated/server/client/machinesClient.js';
 import {
@@ -159,6 +160,7 @@ export function joinCode(parts: readonly Replicated<any>[], more: object = {}): 
     optionsOf(name.machine)?.onActionError?.(error, name);
   return replicate(
     joined((it) => it.machines),
-    { ...options, ...more },
+    // Each part has been checked with its own options.
+    { ...options, ...more, [unnamedSiblingsOption]: true },
   );
 }

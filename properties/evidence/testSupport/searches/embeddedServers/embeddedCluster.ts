@@ -166,7 +166,10 @@ export class EmbeddedCluster extends VirtualNode {
       this.check(!isUnreadable, 'Readable Messages', `${id} reports`, notice);
     });
     const server: LedgerServer = createServer({
-      ...options,
+      timeoutMs: options.timeoutMs,
+      commandBytesMax: options.commandBytesMax,
+      watches: options.watches,
+      settings: options.settings,
       ...member,
       clock,
       codec,

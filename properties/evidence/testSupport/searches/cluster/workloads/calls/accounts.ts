@@ -45,7 +45,7 @@ const lawsByOperation: Readonly<Record<string, string>> = {
 };
 
 const machine = 'account';
-const keys = ['a', 'a/1', 'ab', 'b"\n', 'é😀'];
+const keys = ['a', 'a/1', 'ab', 'b"\\', 'é😀'];
 /** An index stores only the start of a long value. */
 const owners = ['ann', 'anna', `${'x'.repeat(128)}1`, `${'x'.repeat(128)}2`];
 const outcomes: Readonly<Record<Verdict, string>> = {

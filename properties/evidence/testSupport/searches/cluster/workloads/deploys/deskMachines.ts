@@ -14,7 +14,11 @@ import {
   spawnChild,
 } from 'xstate';
 import type { Clock } from '../../../../../../../actors/time/clock.js';
-import { type Replicated, replicate } from '../../../../../../../services/replicated/replicate.js';
+import {
+  type Replicated,
+  replicate,
+  unnamedSiblingsOption,
+} from '../../../../../../../services/replicated/replicate.js';
 import { activity } from '../../../../../../../services/replicated/step/activity.js';
 import type {
   OldChild,
@@ -93,11 +97,12 @@ class DeskBuilder {
       migrate: (old: OldInstance, from: number) => this.#migrate(old, from),
       migratePayloads: { desk: this.#conversions() },
     };
+    const testOptions: object = { [unnamedSiblingsOption]: true };
     const staging = before && { before: deskMachines(before, this.#host), autoUpgrade: true };
 
     return replicate(
       { desk: this.#desk() },
-      { effects: 'leader', version, ...migrations, ...staging },
+      { effects: 'leader', version, ...migrations, ...staging, ...testOptions },
     );
   }
 

@@ -9,7 +9,11 @@
 import { assign, createMachine, spawnChild } from 'xstate';
 import { actorAdmin } from '../../../../../../../services/replicated/admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../../../../../../services/replicated/admin/findUnfitInstances.js';
-import { type Replicated, replicate } from '../../../../../../../services/replicated/replicate.js';
+import {
+  type Replicated,
+  replicate,
+  unnamedSiblingsOption,
+} from '../../../../../../../services/replicated/replicate.js';
 import { activity } from '../../../../../../../services/replicated/step/activity.js';
 import type { Dice } from '../../../../runs/dice.js';
 import { checkEqual } from '../../../../runs/programChecks.js';
@@ -117,8 +121,10 @@ export function refactoringWorkload(dice: Dice): Workload {
       ]),
     );
   };
-  const first: Replicated<any> = replicate(machinesOf(false));
+  const common: object = { [unnamedSiblingsOption]: true };
+  const first: Replicated<any> = replicate(machinesOf(false), common);
   const second: Replicated<any> = replicate(machinesOf(true), {
+    ...common,
     version: 2,
     migrate: (old: any) => ({
       ...old,

@@ -1,7 +1,9 @@
 /** Streams tokens into a long state, and compares what slow watchers build from its patches. */
 
 import { assign, createMachine } from 'xstate';
-import { sendInEnvelope, withoutEnvelope } from '../../../../../../../actors/client/envelope.js';
+import { knownRequestOptions } from '../../../../../../../actors/client/asyncClient.js';
+import { sendInEnvelope } from '../../../../../../../actors/client/envelope.js';
+import { pickOptions } from '../../../../../../../machines/basics/knownOptions.js';
 import { subscribeToInstance } from '../../../../../../../services/replicated/client/followChanges.js';
 import type { InstanceChanges } from '../../../../../../../services/replicated/model/state/instanceCommand.js';
 import { replicate } from '../../../../../../../services/replicated/replicate.js';
@@ -48,7 +50,7 @@ export function patchWorkload(dice: Dice, isAlone: boolean): Workload {
       return response;
     };
     const watch = (query: never, options: object = {}) =>
-      sendInEnvelope(query, options, (it) => send(it, withoutEnvelope(options)));
+      sendInEnvelope(query, options, (it) => send(it, pickOptions(options, knownRequestOptions)));
     const query = { machine: 'chat', key: 'k' };
     const stop = subscribeToInstance({ ...connection, watch }, query, cluster.clock, {
       onUpdate({ state }) {

@@ -49,17 +49,19 @@ function isWithin(field: unknown, range: FieldRange): boolean {
 }
 
 function drawQuery(dice: Dice) {
-  const context: Record<string, FieldRange | string | number> = {};
+  const context: Record<string, string | number> = {};
+  const range: Record<string, FieldRange> = {};
   const ranged = dice.subset(0, dice.pick([0, 1, 2]), ['price', 'weight']);
   for (const path of ranged) {
     const bounds = dice.pick<readonly unknown[]>([numbers, texts]);
     const operators = dice.subset(1, 2, ['gt', 'gte', 'lt', 'lte']);
-    context[path] = Object.fromEntries(operators.map((it) => [it, dice.pick(bounds)]));
+    range[path] = Object.fromEntries(operators.map((it) => [it, dice.pick(bounds)]));
   }
   if (dice.oneIn(3)) context['seller'] = dice.pick(sellers);
   return {
     machine: 'lot',
     context,
+    range,
     state: dice.oneIn(2) ? undefined : dice.subset(1, 2, states),
     prefix: dice.pick(['', '', '', '1']),
     orderBy: ranged.length > 0 && dice.oneIn(2) ? undefined : 'price',
@@ -69,16 +71,13 @@ function drawQuery(dice: Dice) {
 }
 
 function sortedScan(rows: readonly Row[], query: ReturnType<typeof drawQuery>): string[] {
-  const { context, state = states, prefix, order, orderBy = Object.keys(context)[0]! } = query;
+  const { context, range, state = states, prefix, order, orderBy = Object.keys(range)[0]! } = query;
   const matches = rows.filter(
     (row) =>
       state.includes(row.state) &&
       row.key.startsWith(prefix) &&
-      Object.entries(context).every(([path, it]) =>
-        typeof it === 'object'
-          ? isWithin(row.fields[path], it)
-          : String(row.fields[path]) === String(it),
-      ),
+      Object.entries(range).every(([path, it]) => isWithin(row.fields[path], it)) &&
+      Object.entries(context).every(([path, it]) => String(row.fields[path]) === String(it)),
   );
   const sign = order === 'asc' ? 1 : -1;
   const ranked = matches.map(({ key, fields }) => {

@@ -35,6 +35,8 @@ export function drawLeasePlan(dice: Dice) {
 
 type Plan = ReturnType<typeof drawLeasePlan>;
 
+const cronOptionsOf = ({ missed, graceMs, delivery }: Plan) => ({ missed, graceMs, delivery });
+
 /** Returns the options and the connection of a client that can be cut off or aborted. */
 function createClient({ cluster, client, connection, below, sleep }: World, plan: Plan) {
   const controller = new AbortController();
@@ -44,7 +46,8 @@ function createClient({ cluster, client, connection, below, sleep }: World, plan
   return {
     connection: { ...connection, execute },
     options: {
-      ...plan,
+      leaseMs: plan.leaseMs,
+      marginMs: plan.marginMs,
       clock: cluster.clock,
       random: { integer: below },
       signal: controller.signal,
@@ -150,7 +153,11 @@ async function missTicks(world: World, plan: Plan): Promise<void> {
   };
   const schedule = every(periodMs, plan.offsetMs);
   const runners = [0, 1].map(() =>
-    runCron(machines.actor(connection, 'cron', 'k'), work, { ...options, schedule }).then(
+    runCron(machines.actor(connection, 'cron', 'k'), work, {
+      ...options,
+      ...cronOptionsOf(plan),
+      schedule,
+    }).then(
       () => '',
       ({ message }) => message,
     ),
@@ -173,7 +180,7 @@ async function dieInTick(world: World, plan: Plan): Promise<void> {
     runCron(
       machines.actor(connection, 'cron', 'dying'),
       ({ tickMs }) => ticksMs.push(tickMs) && work(),
-      { ...options, schedule: every(300) },
+      { ...options, ...cronOptionsOf(plan), schedule: every(300) },
     );
   const dying = run(first, () => {
     first.abort();
