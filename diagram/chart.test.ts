@@ -265,3 +265,10 @@ function listOf(value: unknown): readonly unknown[] {
   if (value === undefined) return [];
   return Array.isArray(value) ? value : [value];
 }
+
+it('refuses a chart with more than 100 levels of states', () => {
+  const nested = (depth: number): object =>
+    depth ? { initial: 'a', states: { a: nested(depth - 1) } } : {};
+  expect(statesOf(chartOf(createMachine(nested(100))))).toHaveLength(101);
+  expect(() => chartOf(createMachine(nested(101)))).toThrow('nested over 100 deep');
+});

@@ -33,8 +33,10 @@
  * `elkjs`, except for the project's own charts, whose layouts ship in
  * `drawing/ownLayouts.ts`.
  */
+
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { assertKnownOptions, type KnownOptions } from '../machines/basics/knownOptions.js';
+import { isTooDeep, tooDeepText } from '../machines/xstate/stateNodes.js';
 import {
   implementationsOf,
   invokedSources,
@@ -178,6 +180,7 @@ export function chartOf(machine: AnyStateMachine, options?: ChartOptions): Chart
   const version = majorVersionOf(machine);
   if (version !== 5)
     throw new TypeError(`chartOf needs a machine of XState 5, not of XState ${version}`);
+  if (isTooDeep(machine.root)) throw new RangeError(`${machine.id}: ${tooDeepText}`);
   return stateOf(machine.root, options?.children === true ? [machine] : undefined);
 }
 

@@ -16,3 +16,15 @@ export function matchesEvent(descriptor: string, type: string): boolean {
   if (descriptor === type || descriptor === '*') return true;
   return descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1));
 }
+
+/** The most levels of nested states. Work on a far deeper chart would overflow a stack. */
+export const stateDepthMax = 100;
+
+export const tooDeepText = `states are nested over ${stateDepthMax} deep, or contain themselves`;
+
+/** Whether a state has descendants more than `depthMax` levels below it. */
+export function isTooDeep({ states }: AnyStateNode, depthMax = stateDepthMax): boolean {
+  return Object.values<AnyStateNode>(states).some(
+    (it) => depthMax === 0 || isTooDeep(it, depthMax - 1),
+  );
+}

@@ -25,3 +25,24 @@ it.each([
   });
   expect(stdout + stderr).toBe('7\n');
 });
+
+it('a module that never finishes loading is refused', () => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-import-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(
+    path.join(folder, 'app.mjs'),
+    'setInterval(() => {}, 9); await new Promise(() => {});',
+  );
+  // The program's timers run a thousand times as fast.
+  const program = `const real = setTimeout;
+    globalThis.setTimeout = (run, ms) => real(run, ms / 1000);
+    import('${pathToFileURL(loader).href}')
+      .then(({ importModule }) => importModule('app.mjs'))
+      .catch((error) => { console.log(error.message); process.exit(); });
+    setInterval(() => {}, 9);`;
+  const { stdout } = spawnSync(process.execPath, ['-e', program], {
+    cwd: folder,
+    encoding: 'utf8',
+  });
+  expect(stdout).toContain('it does not finish loading within 60 s');
+});

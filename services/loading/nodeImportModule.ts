@@ -31,8 +31,24 @@ const preparedUrls = new Set<string>();
 const compilableCodes =
   /MODULE_NOT_FOUND|^ERR_(?:UNKNOWN_FILE_EXTENSION|UNSUPPORTED_|IMPORT_(?:ATTRIBUTE|ASSERTION))/u;
 
-/** Returns the module's exports. Rejects like `import`. */
-export async function importModule(file: string): Promise<Readonly<Record<string, unknown>>> {
+/** How long a module may take to load, in ms. */
+export const loadMsMax = 60_000;
+
+/** Returns the module's exports. Rejects like `import`, and if a top-level `await` does not end. */
+export function importModule(file: string): Promise<Readonly<Record<string, unknown>>> {
+  return new Promise((resolve, reject) => {
+    const fail = (): void => {
+      const problem = `it does not finish loading within ${loadMsMax / 1_000} s`;
+      reject(new Error(`${problem}; look for a top-level await that never ends`));
+    };
+    const timer = setTimeout(fail, loadMsMax).unref();
+    void importOrCompile(file)
+      .then(resolve, reject)
+      .finally(() => clearTimeout(timer));
+  });
+}
+
+async function importOrCompile(file: string): Promise<Readonly<Record<string, unknown>>> {
   try {
     return await importNatively(file);
   } catch (error) {

@@ -11,7 +11,12 @@ import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../actors/time/retry.js';
 import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
-import { type Assignment, type Perform, RecordFailure } from './job/assignment.js';
+import {
+  type Assignment,
+  type Perform,
+  PermanentFailure,
+  RecordFailure,
+} from './job/assignment.js';
 import type { Job, JobSnapshot } from './job/job.js';
 import type { JobContext, JobEvent, JobStage } from './job/jobContext.js';
 import { reasonLengthMax } from './job/jobFailures.js';
@@ -73,6 +78,7 @@ function failureEvent(token: number, error: unknown): JobEvent {
   // every retry.
   const reason = errorMessageOf(error).slice(0, reasonLengthMax);
   const event = { type: 'failed', token, reason } as const;
+  if (error instanceof PermanentFailure) return { ...event, isPermanent: true };
   return error instanceof RecordFailure ? { ...event, record: error.record } : event;
 }
 

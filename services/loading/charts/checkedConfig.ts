@@ -4,6 +4,7 @@
  */
 
 import { isRecord } from '../../../machines/basics/arrays.js';
+import { stateDepthMax, tooDeepText } from '../../../machines/xstate/stateNodes.js';
 import { isBuiltInAction } from '../../../machines/xstate/xstateInternals.js';
 import { isPlaceholder, markUnknown, unknownIn, withoutMarks } from './placeholder.js';
 
@@ -34,6 +35,7 @@ export function withNames(value: unknown, depth = 0): unknown {
 }
 
 function checkedState(state: unknown, keys: readonly string[]): Config {
+  if (keys.length > stateDepthMax) throw new Error(tooDeepText);
   const place = keys.length === 0 ? 'the machine' : keys.join('.');
   const assertKnown = (value: unknown, what: string): void => {
     const parts = isRecord(value) ? Object.keys(value) : [value].flat();

@@ -1,9 +1,11 @@
 /** Finds the machines of a module or a JSON file: exported or not, and inside factories. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { runInNewContext } from 'node:vm';
 import type { AnyStateMachine } from 'xstate';
 import { isRecord } from '../../../machines/basics/arrays.js';
 import { majorVersionOf } from '../../../machines/xstate/xstateInternals.js';
+import { loadMsMax } from '../nodeImportModule.js';
 import { type LoadedModule, ModuleRunner, messageOf } from './nodeModuleRunner.js';
 import { isRestricted } from './nodeRestriction.js';
 import { isJson } from './nodeSourceFiles.js';
@@ -74,7 +76,7 @@ export async function findMachines(
 ): Promise<FoundMachines> {
   if (isJson(file)) return machinesOfJson(file, read(file));
   const runner = new ModuleRunner(read, factories);
-  const module = runner.run(file);
+  const module = withinLoadTime(() => runner.run(file));
   const exports = exportsOf(module);
   const machines = await ownMachines(module, exports);
   for (const [name, value] of exports) {
@@ -123,6 +125,18 @@ export async function importMachines(file: string): Promise<FoundMachines | unde
 }
 
 /** Code that waits for a blocked operation, such as a connection, would wait forever. */
+/** Interrupts a module whose code never returns. */
+function withinLoadTime<T>(run: () => T): T {
+  try {
+    return runInNewContext('run()', { run }, { timeout: loadMsMax }) as T;
+  } catch (cause) {
+    if (Object(cause).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw cause;
+    throw new Error(`its code still runs after ${loadMsMax / 1_000} s; look for an endless loop`, {
+      cause,
+    });
+  }
+}
+
 function withTimeout(result: unknown): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const fail = () => reject(new Error(`its code still waits after ${waitSecondsMax} s`));

@@ -33,3 +33,6 @@ export class RecordFailure extends Error {
     this.record = record;
   }
 }
+
+/** The error of a task that would fail again, such as for a line that is too long. */
+export class PermanentFailure extends Error {}

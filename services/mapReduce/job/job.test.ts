@@ -130,6 +130,12 @@ describe('a job', () => {
     );
   });
 
+  it('fails at once if another attempt would fail in the same way', () => {
+    const testJob = new TestJob({ files: 1 });
+    testJob.send({ type: 'failed', token: testJob.ask('one')!, reason: 'long', isPermanent: true });
+    expect(testJob.snapshot.context.failure).toBe('map task 0 (bytes 0 to 1 of f0) failed: long');
+  });
+
   it('skips and reports such a split if skipping is enabled', () => {
     const testJob = new TestJob({ files: 2, reduceCount: 1, attemptsMax: 1, isSkipping: true });
     testJob.send({ type: 'failed', token: testJob.ask('one')!, reason: 'no good' });

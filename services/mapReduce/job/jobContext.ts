@@ -71,6 +71,8 @@ export type JobEvent =
       readonly token: number;
       readonly reason: string;
       readonly record?: ByteRange | undefined;
+      /** Whether another attempt would fail in the same way. */
+      readonly isPermanent?: true;
     }
   | { readonly type: 'cancel' };
 

@@ -22,6 +22,7 @@ export const reasonLengthMax = 500;
 interface Failure {
   readonly reason: string;
   readonly record: TaskRecord | undefined;
+  readonly isPermanent?: true | undefined;
 }
 
 /** Records a failed attempt, and requeues its task unless the attempt limit is reached. */
@@ -45,7 +46,7 @@ export function failAttempt(before: JobContext, event: JobEventOf<'failed'>): Jo
     return context;
   if (context.plan!.isSkipping && record !== undefined)
     return suspectOrSkipRecord(context, record, failure);
-  return countFailure(context, task, failure);
+  return countFailure(context, task, { ...failure, isPermanent: event.isPermanent });
 }
 
 /** Returns the reported record, or undefined if it is not within this map task's split. */
@@ -93,8 +94,8 @@ function countFailure(context: JobContext, task: number, failure: Failure): JobC
   const failureCount = (failures[task] ?? 0) + 1;
   const updated = { ...context, failures: { ...failures, [task]: failureCount } };
   const isRecordKnown = isSkipping && failure.record !== undefined;
-  if (failureCount < (isRecordKnown ? Math.max(attemptsForBadRecord, attemptsMax) : attemptsMax))
-    return updated;
+  const countMax = isRecordKnown ? Math.max(attemptsForBadRecord, attemptsMax) : attemptsMax;
+  if (failureCount < countMax && failure.isPermanent !== true) return updated;
   if (!isSkipping || !isMapping)
     return { ...updated, failure: failureText(updated, task, failure) };
   const split = { ...splitOf(plan!, task), task, reason: failure.reason };
@@ -117,7 +118,9 @@ function skipRecord(context: JobContext, { task, from, to, reason }: Skipped): J
 function failureText(context: JobContext, task: number, failure: Failure): string {
   const { plan, maps, reduces } = context;
   const { reason, record } = failure;
-  const failureCountText = `came to nothing ${plan!.attemptsMax} times; the last time`;
+  const failureCountText = failure.isPermanent
+    ? 'failed'
+    : `came to nothing ${plan!.attemptsMax} times; the last time`;
   if (reduces.length > 0)
     return `to put the outputs into their places ${failureCountText}: ${reason}`;
   if (maps.length > 0) return `reduce task ${task} ${failureCountText}: ${reason}`;

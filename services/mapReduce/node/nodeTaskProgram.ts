@@ -6,7 +6,7 @@
 import process from 'node:process';
 import { errorMessageOf } from '../../../actors/raftError.js';
 import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
-import { type Assignment, RecordFailure } from '../job/assignment.js';
+import { type Assignment, PermanentFailure, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';
 import type { TaskRunnerOptions } from '../tasks/nodeTaskRunner.js';
@@ -28,6 +28,7 @@ export type TaskReport =
       readonly token: number;
       readonly reason: string;
       readonly record?: ByteRange | undefined;
+      readonly isPermanent?: boolean;
     }
   /** The process is exiting because of an uncaught exception. */
   | { readonly type: 'threw'; readonly reason: string };
@@ -53,7 +54,8 @@ async function runTask({ jobName, bytesMax, assignment }: TaskRequest): Promise<
     sendToParent({ type: 'done', token });
   } catch (error) {
     const record = error instanceof RecordFailure ? error.record : undefined;
-    sendToParent({ type: 'failed', token, reason: errorMessageOf(error), record });
+    const isPermanent = error instanceof PermanentFailure;
+    sendToParent({ type: 'failed', token, reason: errorMessageOf(error), record, isPermanent });
   }
 }
 

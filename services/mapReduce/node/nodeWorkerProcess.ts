@@ -4,7 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import { inheritedFlags } from '../../loading/nodeInheritedFlags.js';
-import { RecordFailure } from '../job/assignment.js';
+import { PermanentFailure, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CrashNoteFile } from '../tasks/nodeCrashNote.js';
 import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
@@ -112,7 +112,12 @@ export class WorkerProcess {
       case 'done':
         return report.token === this.#currentTask?.token ? this.#currentTask.done() : undefined;
       case 'failed':
-        return this.#failCurrentTask(report.reason, report.token, report.record);
+        return this.#failCurrentTask(
+          report.reason,
+          report.token,
+          report.record,
+          report.isPermanent,
+        );
       case 'threw':
         this.#uncaughtErrorMessage = oneLine(report.reason);
         break;
@@ -121,9 +126,14 @@ export class WorkerProcess {
   }
 
   /** Fails the current task, if it has the given token. */
-  #failCurrentTask(reason: string, token: number | undefined, record: ByteRange | undefined): void {
+  #failCurrentTask(
+    reason: string,
+    token: number | undefined,
+    record: ByteRange | undefined,
+    isPermanent = false,
+  ): void {
     if (token !== this.#currentTask?.token) return;
-    const error = new Error(reason);
+    const error = isPermanent ? new PermanentFailure(reason) : new Error(reason);
     this.#currentTask?.fail(record === undefined ? error : new RecordFailure(error, record));
   }
 

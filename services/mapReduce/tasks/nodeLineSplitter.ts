@@ -1,5 +1,7 @@
 /** Splits byte chunks into lines that end with LF or CRLF. The last line needs no terminator. */
+
 import { assertUtf8 } from '../input/nodeUtf8.js';
+import { PermanentFailure } from '../job/assignment.js';
 
 const lineFeed = 10;
 const carriageReturn = 13;
@@ -97,7 +99,9 @@ export class LineSplitter {
     if (rest.length === 0) return;
     this.#partialByteCount += rest.length;
     if (this.#partialByteCount > this.#lineBytesMax) {
-      throw new Error(`${this.#name} has a line of more than ${this.#lineBytesMax} bytes`);
+      throw new PermanentFailure(
+        `${this.#name} has a line of more than ${this.#lineBytesMax} bytes`,
+      );
     }
     // Copy the bytes, because the caller reuses its buffer.
     this.#partialChunks.push(Buffer.from(rest));

@@ -1,7 +1,9 @@
 /** Reads an input split as one string: all complete lines that start within its range. */
+
 import { isAscii } from 'node:buffer';
 import { type FileHandle, open } from 'node:fs/promises';
 import { assertUtf8, stripBom } from '../input/nodeUtf8.js';
+import { PermanentFailure } from '../job/assignment.js';
 import type { Split } from '../job/jobPlan.js';
 
 /** The read size while searching for the end of the last line, in bytes. */
@@ -88,5 +90,5 @@ async function extendToLineEnd(
     if (end > 0 || filledBytes < nextChunk.length) return Buffer.concat(parts);
     length += filledBytes;
   }
-  throw new Error(`${name} has a line of more than ${lineBytesMax} bytes`);
+  throw new PermanentFailure(`${name} has a line of more than ${lineBytesMax} bytes`);
 }

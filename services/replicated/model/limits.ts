@@ -4,6 +4,12 @@ export const limits = {
   keyLengthMax: 1_024,
   /** Maximum length of an instance's state as JSON, in characters. */
   stateLengthMax: 1_024 * 1_024,
+  /** Maximum length of the type of an event, in characters. */
+  eventTypeLengthMax: 1_024,
+  /** Maximum length as JSON of a value that has no lower limit, in characters. */
+  valueLengthMax: 16 * 1_024 * 1_024,
+  /** Maximum length as JSON of the fields that a rejection keeps of a thrown error. */
+  errorDataLengthMax: 4_096,
   /** Maximum length of a reply as JSON, in characters. An id keeps its reply in memory. */
   replyLengthMax: 64 * 1_024,
   timersPerInstanceMax: 256,

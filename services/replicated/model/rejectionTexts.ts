@@ -23,7 +23,7 @@ const patterns: readonly (readonly [RejectionReason, RegExp])[] = [
   ['unknownMachine', /^there is no machine .*; known machines: /su],
   ['ended', / is final: it accepts no more events$/u],
   ['timedOut', /; look for an endless loop, or raise stepTimeoutMs$/u],
-  ['tooLarge', /: stateLengthMax is \d+$|; the limit is \d+$/u],
+  ['tooLarge', /: \w+Max is \d+$|; the limit is \d+$/u],
 ];
 
 export function reasonOfText(message: string): RejectionReason {

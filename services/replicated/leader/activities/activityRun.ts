@@ -15,10 +15,16 @@ import type { ErrorDescription } from '../../../operations/admin/actorAdmin.js';
 import { type InvokedActivity, idempotencyKeyOf } from '../../log/applying/activityClaims.js';
 import { type AbortCode, abortMessages } from '../../model/abortReason.js';
 import { limits } from '../../model/limits.js';
-import { copyJson, type Extension, type Packed, pack, unpack } from '../../model/packing/pack.js';
+import {
+  copyJson,
+  type Extension,
+  type Packed,
+  packJson,
+  unpack,
+} from '../../model/packing/pack.js';
 import { plainDataExtension, withErrors } from '../../model/packing/packExtensions.js';
 import { packError } from '../../model/packing/packedState.js';
-import { withErrorClasses, withoutResponseBodies } from '../../model/packing/storedErrors.js';
+import { withErrorClasses, withoutLargeFields } from '../../model/packing/storedErrors.js';
 import { type Activity, parseAddress } from '../../model/state/instance.js';
 import { type Delivery, unpackActivityInput } from '../../model/stepResult.js';
 import type {
@@ -99,6 +105,8 @@ interface QueuedReport {
 
 /** An activity fails once this many of the events that it has sent are waiting to enter the log. */
 const waitingReportsMax = 10_000;
+/** How many fields are tried of a thrown object that cannot be stored as a whole. */
+const thrownFieldsMax = 64;
 const reportsPerCommandMax = 64;
 const reportsLengthMax = 1024 * 1024;
 
@@ -359,7 +367,7 @@ export class ActivityRun {
     // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
     if (kind === 'delivery') return { kind, value: copyJson(value as Packed) };
     const path = `an event from ${this.#displayName}`;
-    return { kind, value: packWithSizeLimit(value, path, this.#errors) };
+    return { kind, value: packCopy(value, path, this.#errors) };
   }
 
   #packProgress(progress: Progress): ProgressReport {
@@ -370,7 +378,7 @@ export class ActivityRun {
     const event = progress.event && { event: this.#packReport('event', progress.event).value };
     if (!('checkpoint' in progress)) return { kind: 'progress', ...event };
     const path = `the checkpoint of ${this.#displayName}`;
-    const json = JSON.stringify(pack(progress.checkpoint, path, this.#errors));
+    const json = packJson(progress.checkpoint, path, 'checkpointBytesMax', this.#errors);
     const bytes = encoder.encode(json).length;
     if (bytes > limits.checkpointBytesMax)
       throw new Error(`${path} has ${bytes} bytes; the limit is ${limits.checkpointBytesMax}`);
@@ -454,11 +462,10 @@ export class ActivityRun {
   }
 
   #packError(thrown: unknown): Packed {
-    if (this.#keepsErrorClasses)
-      return packThrown(thrown, [withErrorClasses, withoutResponseBodies]);
-    if (this.#isPlainLogic) return packThrown(thrown, [withErrors]);
+    if (this.#keepsErrorClasses) return packThrown(thrown, withoutLargeFields);
+    if (this.#isPlainLogic) return packThrown(thrown, withErrors);
     return supports(this.#options.getSemanticsLevel(), 'actorSystems')
-      ? packThrown(thrown, [plainDataExtension])
+      ? packThrown(thrown, plainDataExtension)
       : packError(thrown);
   }
 
@@ -477,7 +484,7 @@ export class ActivityRun {
     if (outcome.output === undefined) return {};
     try {
       return {
-        output: packWithSizeLimit(
+        output: packCopy(
           outcome.output,
           `the output of ${this.#displayName}`,
           this.#isPlainLogic || this.#keepsErrorClasses ? this.#errors : undefined,
@@ -530,33 +537,29 @@ function isOnlyCheckpoint(report: ActivityReport): boolean {
   return report.kind === 'progress' && report.event === undefined;
 }
 
-/** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
-function packWithSizeLimit(value: unknown, path: string, extension?: Extension): Packed {
-  const json = JSON.stringify(pack(value, path, extension));
-  const { stateLengthMax } = limits;
-  // Return a copy, because the activity may mutate the value before the command is encoded.
-  if (json.length <= stateLengthMax) return JSON.parse(json) as Packed;
-  throw new Error(`${path} has ${json.length} characters: stateLengthMax is ${stateLengthMax}`);
+/** Returns a copy, because the activity may change the value before the command is encoded. */
+function packCopy(value: unknown, path: string, extension?: Extension): Packed {
+  return JSON.parse(packJson(value, path, 'stateLengthMax', extension)) as Packed;
 }
 
-/**
- * Encodes the storable parts of a thrown value, with the first extension whose result is not too
- * large. Fields that are not data, such as sockets, are left out.
- */
-function packThrown(thrown: unknown, extensions: readonly Extension[]): Packed {
-  for (const extension of extensions) {
-    const packed = tryPack(() => packWithSizeLimit(thrown, 'error', extension));
-    if (packed !== undefined) return packed;
-  }
-  const packValue = (value: unknown) => packWithSizeLimit(value, 'error', extensions[0]);
+/** Encodes a thrown value. Fields that are not data, such as sockets, are left out. */
+function packThrown(thrown: unknown, extension: Extension): Packed {
+  const packValue = (value: unknown) => packCopy(value, 'error', extension);
   const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
-  if (typeof thrown !== 'object' || thrown === null) return packError(thrown);
+  const whole = tryPack(() => packValue(thrown));
+  if (whole !== undefined) return whole;
+  const fields = packError(thrown) as { readonly message: string };
+  const description = { ...fields, message: String(fields.message).slice(0, errorLengthMax) };
+  if (typeof thrown !== 'object' || thrown === null) return description;
   if (thrown instanceof Error) {
     const bare = Object.create(Object.getPrototypeOf(thrown)) as object;
-    return tryPack(() => packValue(Object.assign(bare, packError(thrown)))) ?? packError(thrown);
+    return tryPack(() => packValue(Object.assign(bare, description))) ?? description;
   }
-  const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
-  return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);
+  const parts = () =>
+    Object.entries(thrown)
+      .slice(0, thrownFieldsMax)
+      .filter(([, value]) => isSerializable(value));
+  return tryPack(() => packValue(Object.fromEntries(parts()))) ?? description;
 }
 
 /** Whether a packed value can take a further field. An array, a `Map` or a text cannot. */
@@ -573,12 +576,16 @@ export function describeThrown(thrown: unknown): ErrorDescription {
     const { name, message, code } = Object(thrown) as Partial<ErrorDescription>;
     return {
       name: textOf(name) ?? 'Error',
-      message: textOf(message) ?? textOf(thrown) ?? textOf(JSON.stringify(thrown)) ?? 'unknown',
+      message: textOf(message) ?? textOf(thrown) ?? textOf(jsonOf(thrown)) ?? 'unknown',
       ...(typeof code === 'string' && { code: textOf(code)! }),
     };
   } catch {
     return { name: 'Error', message: 'unknown' };
   }
+}
+
+function jsonOf(thrown: unknown): string | undefined {
+  return JSON.stringify(Object(thrown) === thrown ? storablePartsOf(thrown) : thrown);
 }
 
 function tryPack(run: () => Packed): Packed | undefined {

@@ -66,9 +66,10 @@ it('delays grow up to their limit, unless `when` declines', () => {
   expect(['false', '{'].map((error) => retryDelayMs(retry, 1, error))).toEqual([undefined, 10]);
 });
 
-it('the first 100,000 values of a result are kept, counting the result itself', () => {
-  const parts = storablePartsOf(Array(100_000).fill(0)) as number[];
-  expect(parts.lastIndexOf(0) + 1).toBe(99_999);
+it('a field of more than 100,000 values is dropped as a whole', () => {
+  const byId = Object.assign([], { 40000000: 'row' });
+  const [most, more] = [Array(99_999).fill(0), Array(100_000).fill(0)];
+  expect(storablePartsOf({ byId, more, most, id: 7 })).toEqual({ most, id: 7 });
 });
 
 it('the fields that are kept of an oversized result stay below the limit', () => {

@@ -114,8 +114,16 @@ export class LegacyEntries extends Entries {
   }
 }
 
-/** Below level 7, an object without a prototype becomes an ordinary one. */
-const withPrototypes: Encoding = { ...currentEncoding, isBare: () => false, toBare: (it) => it };
+/**
+ * Below level 7, an object without a prototype becomes an ordinary one. A step that every server
+ * runs must also keep its errors, which give the whole length of a value.
+ */
+const withPrototypes: Encoding = {
+  ...currentEncoding,
+  isBare: () => false,
+  toBare: (it) => it,
+  hasBudgets: false,
+};
 
 /** Below level 5, a subclass such as `Buffer` also becomes its built-in base class. */
 const withBaseClasses: Encoding = {

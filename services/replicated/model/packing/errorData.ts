@@ -1,9 +1,8 @@
 /** Encodes the data fields of a thrown value, so that a machine's error keeps them in the log. */
-import { type Packed, pack, unpack } from './pack.js';
+import { limits } from '../limits.js';
+import { budgetOf, type Packed, pack, unpack } from './pack.js';
 import { withErrors } from './packExtensions.js';
 
-/** The most characters of JSON that the fields of one error take. */
-const lengthMax = 4_096;
 const fieldsMax = 64;
 
 /**
@@ -17,11 +16,16 @@ export function packErrorData(thrown: unknown): { readonly dataJson?: string } {
   for (const name of new Set([...Object.keys(thrown).slice(0, fieldsMax), 'cause', 'errors'])) {
     if (name in Error.prototype || name === 'stack' || !(name in thrown)) continue;
     try {
-      const value = pack(Reflect.get(thrown, name), name, withErrors);
+      const value = pack(
+        Reflect.get(thrown, name),
+        name,
+        withErrors,
+        budgetOf(name, 'errorDataLengthMax'),
+      );
       // Every format of an error has a place for such a code.
       if (name === 'code' && typeof value === 'string') continue;
       const fieldLength = JSON.stringify([name, value]).length;
-      if (length + fieldLength > lengthMax) continue;
+      if (length + fieldLength > limits.errorDataLengthMax) continue;
       fields.push([name, value]);
       length += fieldLength;
     } catch {

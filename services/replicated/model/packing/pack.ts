@@ -21,6 +21,8 @@
  *
  * Anything else (functions, symbols, other classes, sparse arrays, cycles) would not survive
  * replication, and is rejected with its path, unless an {@link Extension} encodes it.
+ *
+ * Packing has a {@link Budget}, so the time to refuse a value does not grow with its size.
  */
 
 import { builtInClassOf } from '../../../../actors/basics/copyValue.js';
@@ -69,18 +71,52 @@ export class NotPackable extends Rejection {
   }
 }
 
+/**
+ * How many characters of JSON one or more values may still take. `pack` counts fewer than the JSON
+ * has, so a budget only ends hopeless work early. `packJson` also checks the exact length.
+ */
+export interface Budget {
+  readonly subject: string;
+  readonly limit: LengthLimit;
+  left: number;
+}
+
+type LengthLimit = keyof typeof limits & `${string}${'Length' | 'Bytes'}Max`;
+
+export function budgetOf(subject: string, limit: LengthLimit): Budget {
+  return { subject, limit, left: limits[limit] };
+}
+
+export class TooLarge extends Rejection {
+  constructor({ subject, limit }: Budget) {
+    super('tooLarge', `${subject} has too many characters of JSON: ${limit} is ${limits[limit]}`);
+  }
+}
+
+/** The budget of the `pack` call in progress. */
+let budget: Budget | undefined;
+
+function spend(length: number): void {
+  if (budget !== undefined && (budget.left -= length) < 0) throw new TooLarge(budget);
+}
+
 /** Lets `pack` encode more classes. Each function returns undefined for values it cannot handle. */
 export interface Extension {
   pack(value: object, path: string, packPart: PackPart): Packed | undefined;
   unpack(tag: string, content: unknown, unpackPart: (part: unknown) => unknown): object | undefined;
   /** If set, an object that occurs twice is copied only once; see `sharedObjects.ts`. */
-  readonly copies?: Map<object, unknown>;
+  readonly copies?: Map<object, unknown> | undefined;
+  /** Default: each value has a budget of `valueLengthMax`. */
+  readonly budget?: Budget | undefined;
 }
 
 export type PackPart = (part: unknown, path: string) => Packed;
 
 /** Read-only plain data with its nesting depth (see `sharedState.ts`). It needs no inspection. */
-export const sharedValues = new WeakMap<object, { readonly height: number }>();
+export const sharedValues = new WeakMap<
+  object,
+  { readonly height: number; readonly json: string }
+>();
 
 /** Primitives and shared values, and the greatest nesting depth among them. */
 export interface SharedArray {
@@ -132,6 +168,19 @@ function isKnownPlain(value: unknown, depth: number): value is Packed {
   return shared !== undefined && depth + shared.height <= depthMax;
 }
 
+/** Like `isKnownPlain`, but charges the budget for such a value. */
+function isSkipped(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) {
+    if (!isPlainLeaf(value)) return false;
+    spend(typeof value === 'string' ? value.length + 2 : 1);
+    return true;
+  }
+  const shared = sharedValues.get(value);
+  if (shared === undefined || depth + shared.height > depthMax) return false;
+  spend(shared.json.length);
+  return true;
+}
+
 /** The extension that was passed to the `pack` or `unpack` call in progress. */
 let extension: Extension | undefined;
 
@@ -146,6 +195,7 @@ export interface Encoding {
   toBare(fields: object): object;
   /** Converts data that the current encoding has produced. */
   readonly adapt: (packed: unknown) => unknown;
+  readonly hasBudgets: boolean;
 }
 
 export const currentEncoding: Encoding = {
@@ -159,6 +209,7 @@ export const currentEncoding: Encoding = {
   isBare: (record) => Object.getPrototypeOf(record) === null,
   toBare: (fields) => Object.assign(Object.create(null), fields),
   adapt: (packed) => packed,
+  hasBudgets: true,
 };
 
 let encoding = currentEncoding;
@@ -203,27 +254,52 @@ export function onDateUnpacked(listener: () => void): void {
 
 /** Returns a function that ends any `pack` or `unpack` call that is interrupted after this one. */
 export function savePacking(): () => void {
-  const saved = { sharedArrays, extension, encoding };
-  return () => void ({ sharedArrays, extension, encoding } = saved);
+  const saved = { sharedArrays, extension, encoding, budget };
+  return () => void ({ sharedArrays, extension, encoding, budget } = saved);
 }
 
 /**
  * Encodes a value as JSON, without copying the parts that are plain already. `path` names the value
- * in errors. Throws {@link NotPackable}.
+ * in errors. Throws {@link NotPackable} or {@link TooLarge}.
  */
-export function pack(value: unknown, path: string, withExtension?: Extension): Packed {
-  const outerExtension = extension;
+export function pack(
+  value: unknown,
+  path: string,
+  withExtension?: Extension,
+  withBudget = withExtension?.budget ?? budgetOf(path, 'valueLengthMax'),
+): Packed {
+  const [outerExtension, outerBudget] = [extension, budget];
   extension = withExtension;
+  budget = encoding.hasBudgets ? withBudget : undefined;
   try {
     return packAt(value, path, 0);
   } finally {
     extension = outerExtension;
+    budget = outerBudget;
   }
 }
+
+/** Encodes a value as JSON text within a limit. Throws like `pack`. */
+export function packJson(
+  value: unknown,
+  path: string,
+  limit: LengthLimit,
+  withExtension?: Extension,
+): string {
+  const own = budgetOf(path, limit);
+  const json = JSON.stringify(pack(value, path, withExtension, own));
+  if (json.length > limits[limit]) throw new TooLarge(own);
+  return json;
+}
+
+/** The length of `{"$date":0}`. */
+const tagLengthMin = 11;
 
 function packAt(value: unknown, path: string, depth: number): Packed {
   switch (typeof value) {
     case 'string':
+      spend(value.length);
+      return value;
     case 'boolean':
       return value;
     case 'number':
@@ -231,6 +307,7 @@ function packAt(value: unknown, path: string, depth: number): Packed {
     case 'bigint':
       return packBigint(value, path);
     case 'undefined':
+      spend(tagLengthMin);
       return { $undefined: true };
     case 'object':
       return value === null ? null : firstCopyOf(value, packObject(value, path, depth + 1));
@@ -247,10 +324,13 @@ function firstCopyOf<T>(original: object, copy: T): T {
 }
 
 function packBigint(value: bigint, path: string): Packed {
-  const digits = `${value}`;
   const { bigintDigitsMax } = limits;
-  if (digits.length <= bigintDigitsMax) return { $bigint: digits };
-  throw new NotPackable(path, `a bigint of more than ${bigintDigitsMax} digits`);
+  // Converting a far longer number to digits would take seconds.
+  const digits = BigInt.asIntN(4 * bigintDigitsMax + 1, value) === value ? `${value}` : undefined;
+  if (digits === undefined || digits.length > bigintDigitsMax)
+    throw new NotPackable(path, `a bigint of more than ${bigintDigitsMax} digits`);
+  spend(digits.length + tagLengthMin);
+  return { $bigint: digits };
 }
 
 function packObject(value: object, path: string, depth: number): Packed {
@@ -258,25 +338,51 @@ function packObject(value: object, path: string, depth: number): Packed {
   if (encoding.isArray(value)) return packArray(value, path, depth);
   if (isPlainObject(value)) return packRecord(value as Record<string, unknown>, path, depth);
   if (encoding.isOfClass(value, Map)) {
-    const pairs = [...value].map((pair, index) => packArray(pair, `${path}.$map[${index}]`, depth));
+    const pairs = itemsOf(value).map((pair, index) =>
+      packArray(pair, `${path}.$map[${index}]`, depth),
+    );
     return { $map: pairs };
   }
-  if (encoding.isOfClass(value, Set)) return { $set: packArray([...value], `${path}.$set`, depth) };
+  if (encoding.isOfClass(value, Set))
+    return { $set: packArray(itemsOf(value), `${path}.$set`, depth) };
   if (encoding.isOfClass(value, RealDate)) {
+    spend(tagLengthMin);
     const ms = value.getTime();
     return { $date: Number.isNaN(ms) ? null : ms };
   }
-  if (encoding.isOfClass(value, Uint8Array)) return { $bytes: encodeBase64(value) };
-  if (isBuffer(value)) return { $buffer: encodeBase64(value as Uint8Array) };
+  if (encoding.isOfClass(value, Uint8Array)) return { $bytes: packBytes(value) };
+  if (isBuffer(value)) return { $buffer: packBytes(value as Uint8Array) };
   const packedByExtension = extension?.pack(value, path, (part, partPath) =>
-    packAt(part, partPath, depth),
+    packOptional(part, partPath, depth),
   );
   if (packedByExtension !== undefined) return packedByExtension;
   const name = (value.constructor as { name?: string } | undefined)?.name || 'a class';
   throw new NotPackable(path, `an object of ${name} cannot be replicated; keep its plain fields`);
 }
 
+function itemsOf<T>(collection: Iterable<T> & { readonly size: number }): T[] {
+  if (budget !== undefined && collection.size > budget.left) throw new TooLarge(budget);
+  return [...collection];
+}
+
+function packBytes(bytes: Uint8Array): string {
+  spend(bytes.length);
+  return encodeBase64(bytes);
+}
+
+/** An extension may leave out a part that fails, so such a part costs nothing. */
+function packOptional(value: unknown, path: string, depth: number): Packed {
+  const left = budget?.left ?? 0;
+  try {
+    return packAt(value, path, depth);
+  } catch (error) {
+    if (budget !== undefined) budget.left = left;
+    throw error;
+  }
+}
+
 function packArray(values: readonly unknown[], path: string, depth: number): Packed[] {
+  spend(values.length + 1);
   // `Object.values` counts what `Object.keys` does, but creates no string for each index.
   if (Object.values(values).length !== values.length) {
     throw new NotPackable(
@@ -288,7 +394,7 @@ function packArray(values: readonly unknown[], path: string, depth: number): Pac
   const plain = similarItems(values, depth);
   for (let index = 0; (index = nextUnknown(values, plain, index)) < values.length; index++) {
     const value = values[index];
-    if (isKnownPlain(value, depth)) continue;
+    if (isSkipped(value, depth)) continue;
     const packed = packAt(value, `${path}[${index}]`, depth);
     if (packed !== value) (copy ??= values.slice() as Packed[])[index] = packed;
   }
@@ -304,11 +410,13 @@ function packRecord(
     throw new NotPackable(path, 'a symbol key cannot be replicated; use a string');
   }
   const keys = Object.keys(record);
+  spend(1);
   let copy: Record<string, Packed> | undefined;
   for (const key of keys) {
     if (key === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
     const value = record[key];
-    if (isKnownPlain(value, depth)) continue;
+    spend(key.length + 4);
+    if (isSkipped(value, depth)) continue;
     const packed = packAt(value, `${path}.${key}`, depth);
     if (packed === value) continue;
     copy ??= { ...record } as Record<string, Packed>;

@@ -12,7 +12,7 @@
  * In memory, packed data expresses the same by holding one object twice. `pack` and `unpack` keep
  * that for the objects that they copy if their extension comes from `keepingIdentity`.
  */
-import type { Extension } from './pack.js';
+import type { Budget, Extension } from './pack.js';
 import type { PackedState, SharedPaths } from './packedState.js';
 
 type Path = SharedPaths[number][number];
@@ -21,8 +21,8 @@ type Path = SharedPaths[number][number];
 type IsOpaque = (value: object) => boolean;
 
 /** Returns an extension for one pass over a state, during which no value may change. */
-export function keepingIdentity({ pack, unpack }: Extension): Extension {
-  return { pack, unpack, copies: new Map() };
+export function keepingIdentity({ pack, unpack }: Extension, budget?: Budget): Extension {
+  return { pack, unpack, copies: new Map(), budget };
 }
 
 /** Returns the parts of a state that hold the machines' own values, at their paths. */

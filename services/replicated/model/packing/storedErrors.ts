@@ -9,23 +9,45 @@
  * The bookkeeping that every server runs uses `withErrors`, to which `$classes` is just a field.
  */
 import { builtInErrorNamed, standInFor } from '../../sandbox/errorClasses.js';
-import { type Extension, NotPackable, type Packed, type PackPart } from './pack.js';
+import { type Extension, looksTagged, NotPackable, type Packed, TooLarge } from './pack.js';
+
+/** An activity's longer message is cut, so that it cannot displace the error. */
+const messageLengthMax = 256 * 1_024;
 
 const requestFields: ReadonlySet<string> = new Set(['request', 'req', 'config']);
 
 /** What axios, got, ky and superagent call the status and the body of a response. */
-const statusFields = ['status', 'statusCode', 'statusText'];
-const bodyFields = ['data', 'body'];
+const responseFields = ['status', 'statusCode', 'statusText', 'data', 'body'];
 
-export const withErrorClasses: Extension = errorExtension([]);
+export const withErrorClasses: Extension = errorExtension(false);
 
-/** For an error that is too large with the body of its response. */
-export const withoutResponseBodies: Extension = errorExtension(bodyFields);
+/** For the error of an activity, which must reach `onError` even if a field is too large. */
+export const withoutLargeFields: Extension = errorExtension(true);
 
-function errorExtension(omitted: readonly string[]): Extension {
+/** Returns undefined for a field that is left out. */
+type PackField = (holder: object, name: string) => Packed | undefined;
+
+function errorExtension(dropsLargeFields: boolean): Extension {
   return {
-    pack: (value, path, packPart) =>
-      value instanceof Error ? { $error: packFields(value, path, packPart, omitted) } : undefined,
+    pack(value, path, packPart) {
+      if (!(value instanceof Error)) return undefined;
+      if (openErrors.has(value)) throw new NotPackable(path, 'a circular error');
+      const packField: PackField = (holder, name) => {
+        try {
+          const field: unknown = Reflect.get(holder, name);
+          const response =
+            holder === value && name === 'response' && packResponse(field, packField);
+          return response || packPart(field, `${path}.${name}`);
+        } catch (error) {
+          if (error instanceof TooLarge && !dropsLargeFields) throw error;
+          // The field is not data, or its getter has thrown.
+          return undefined;
+        }
+      };
+      const text = String(value.message as unknown);
+      const message = dropsLargeFields ? text.slice(0, messageLengthMax) : text;
+      return { $error: packFields(value, packPart(message, `${path}.message`), packField) };
+    },
     unpack: (tag, content, unpackPart) =>
       tag === '$error' ? restoreError(Object(unpackPart(content))) : undefined,
   };
@@ -34,10 +56,9 @@ function errorExtension(omitted: readonly string[]): Extension {
 /** The errors that are being packed. A field that leads back to one of them is left out. */
 const openErrors = new Set<Error>();
 
-function packFields(error: Error, path: string, packPart: PackPart, omitted: readonly string[]) {
-  if (openErrors.has(error)) throw new NotPackable(path, 'a circular error');
-  const { name, message }: Readonly<Record<'name' | 'message', unknown>> = error;
-  const fields: Record<string, Packed> = { name: String(name), message: String(message) };
+function packFields(error: Error, message: Packed, packField: PackField): Packed {
+  const name = String(error.name as unknown);
+  const fields: Record<string, Packed> = { name, message };
   const classes = classesOf(error);
   const isOfRequest = 'request' in error || 'response' in error;
   const inherited = classes.flatMap(dataFieldsOf);
@@ -46,11 +67,7 @@ function packFields(error: Error, path: string, packPart: PackPart, omitted: rea
     for (const field of [...Object.keys(error), ...inherited, 'cause', 'errors', 'response']) {
       if (field in fields || field === 'stack' || !(field in error)) continue;
       if (requestFields.has(field) || (field === 'options' && isOfRequest)) continue;
-      const packed = ifStorable(() => {
-        const value: unknown = Reflect.get(error, field);
-        const part = field === 'response' ? partsOf(value, packPart, omitted) : value;
-        return packPart(part, `${path}.${field}`);
-      });
+      const packed = packField(error, field);
       if (packed !== undefined) fields[field] = packed;
     }
   } finally {
@@ -76,27 +93,20 @@ function dataFieldsOf(prototype: object): string[] {
   );
 }
 
-/** Returns the storable fields of a plain response, or the status and the body of any other. */
-function partsOf(response: unknown, packPart: PackPart, omitted: readonly string[]): unknown {
-  if (typeof response !== 'object' || response === null) return response;
-  const isPlain = Object.getPrototypeOf(response) === Object.prototype;
-  const names = isPlain
-    ? Object.keys(response).filter((name) => !requestFields.has(name))
-    : [...statusFields, ...bodyFields].filter((name) => name in response);
-  if (names.length === 0 && !isPlain) return response;
-  const isStorable = (name: string): boolean =>
-    ifStorable(() => packPart(Reflect.get(response, name), name)) !== undefined;
-  const kept = names.filter((name) => !omitted.includes(name) && isStorable(name));
-  return Object.fromEntries(kept.map((name) => [name, Reflect.get(response, name)]));
-}
-
-/** Returns undefined for a field that is not data, or whose getter throws. */
-function ifStorable(packField: () => Packed): Packed | undefined {
-  try {
-    return packField();
-  } catch {
-    return undefined;
+/** Keeps the storable fields of a plain response, or the status and the body of any other. */
+function packResponse(response: unknown, packField: PackField): Packed | undefined {
+  if (typeof response !== 'object' || response === null) return undefined;
+  const names =
+    Object.getPrototypeOf(response) === Object.prototype
+      ? Object.keys(response).filter((name) => !requestFields.has(name))
+      : responseFields.filter((name) => name in response);
+  if (names.length === 0 && !('config' in response || 'request' in response)) return undefined;
+  const fields: Record<string, Packed> = {};
+  for (const name of names) {
+    const packed = name === '__proto__' ? undefined : packField(response, name);
+    if (packed !== undefined) fields[name] = packed;
   }
+  return looksTagged(Object.keys(fields)) ? { $object: fields } : fields;
 }
 
 /**

@@ -44,9 +44,17 @@ import {
   type SystemHost,
 } from '../../../../machines/xstate/xstateInternals.js';
 import { canSetActorFields } from '../../../../machines/xstate/xstateSelfTest.js';
-import { limits } from '../../model/limits.js';
 import { childLogicsOf } from '../../model/packing/childLogic.js';
-import { copyPacked, type Extension, type Packed, pack, unpack } from '../../model/packing/pack.js';
+import {
+  type Budget,
+  budgetOf,
+  copyPacked,
+  type Extension,
+  type Packed,
+  pack,
+  packJson,
+  unpack,
+} from '../../model/packing/pack.js';
 import { plainDataExtension, withActors, withErrors } from '../../model/packing/packExtensions.js';
 import {
   type FinishedWork,
@@ -162,6 +170,8 @@ export class ActorSystem implements SystemHost {
   readonly #members = new Map<number, ActorRecord>();
   #references!: References;
   #keepsValues = false;
+  /** For all that the step produces besides its state. */
+  readonly #budget = budgetOf('what the step emits, sends and starts', 'resultBytesMax');
   readonly #emitted: EventObject[] = [];
   readonly #timers: PendingTimer[] = [];
   readonly #effects: LeaderAction[] = [];
@@ -216,7 +226,8 @@ export class ActorSystem implements SystemHost {
   /** Returns the extension for one pass over the whole state. */
   #stateExtension(): Extension {
     const { extension } = this.#references;
-    return this.#keepsValues ? keepingIdentity(extension) : extension;
+    const budget = budgetOf('a state', 'stateLengthMax');
+    return this.#keepsValues ? keepingIdentity(extension, budget) : { ...extension, budget };
   }
 
   begin(input: unknown, { countsInvocations, keepsValues, origin }: Creation = {}): StepResult {
@@ -783,7 +794,7 @@ export class ActorSystem implements SystemHost {
       mayBeMutated,
       handled: this.#isHandled,
       replyJson: this.#hasCaller ? encodeReply(this.#reply?.value) : undefined,
-      emitted: this.#emitted.map((event) => copyAsPlainData(event, 'an emitted event')),
+      emitted: this.#emitted.map((event) => copyEmitted(event, this.#budget)),
       timers,
       keptActivities: activities.every(this.#isRunning)
         ? activities
@@ -839,7 +850,12 @@ export class ActorSystem implements SystemHost {
       type: 'arm',
       id,
       delayMs: timerDelayMs(delay),
-      event: pack(event, `the event of timer ${id ?? event.type}`, this.#references.extension),
+      event: pack(
+        event,
+        `the event of timer ${id ?? event.type}`,
+        this.#references.extension,
+        this.#budget,
+      ),
       ...(actor === undefined ? {} : { actor }),
       ...(to === undefined ? {} : { to }),
       ...(isNamedAfter ? { armedMs: now() } : {}),
@@ -858,7 +874,7 @@ export class ActorSystem implements SystemHost {
       const packed =
         input === undefined
           ? {}
-          : { input: pack(input, `the input of ${id}`, this.#references.extension) };
+          : { input: pack(input, `the input of ${id}`, this.#references.extension, this.#budget) };
       const source = activitySource(pathOf(member));
       const activity: Writable<StartedActivity> = { id, source, ...packed, actor: number };
       if (this.#invocations !== undefined)
@@ -881,7 +897,8 @@ export class ActorSystem implements SystemHost {
     if (this.#lastActorNumber === 0) return state;
     const reached = this.#reached;
     // The event of a pending timer may hold the last reference to an actor that has ended.
-    for (const { event } of timers) pack(unpack(event, 'event', extension), 'event', extension);
+    const plain = this.#references.extension;
+    for (const { event } of timers) pack(unpack(event, 'event', plain), 'event', plain);
     for (const member of this.#members.values()) {
       const { actor } = member;
       if (hostedActor.isRunning(actor) || this.#system.systemIdOf(actor) !== undefined) {
@@ -1095,16 +1112,15 @@ function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): ob
 }
 
 /** Copies an outgoing event. Errors become plain objects, and actor references are rejected. */
-function copyAsPlainData(event: EventObject, path: string): EventObject {
-  return unpack(pack(event, path, plainDataExtension), path) as EventObject;
+function copyEmitted(event: EventObject, budget: Budget): EventObject {
+  const path = 'an emitted event';
+  return unpack(pack(event, path, plainDataExtension, budget), path) as EventObject;
 }
 
 function encodeReply(value: unknown): string | undefined {
-  if (value === undefined) return undefined;
-  const json = JSON.stringify(pack(value, 'reply', plainDataExtension));
-  if (json.length <= limits.replyLengthMax) return json;
-  const problem = `a reply has ${json.length} characters of JSON`;
-  throw new Rejection('tooLarge', `${problem}; the limit is ${limits.replyLengthMax}`);
+  return value === undefined
+    ? undefined
+    : packJson(value, 'reply', 'replyLengthMax', plainDataExtension);
 }
 
 function foreignTargetMessage({ type }: EventObject): string {

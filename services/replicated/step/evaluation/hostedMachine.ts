@@ -7,8 +7,10 @@
  */
 
 import type { AnyActorLogic, AnyStateMachine, EventObject } from 'xstate';
+import { limits } from '../../model/limits.js';
 import { pack } from '../../model/packing/pack.js';
 import { type PackedState, resolveSnapshot } from '../../model/packing/packedState.js';
+import { Rejection } from '../../model/rejection.js';
 import type { Delivery, StepBase, StepResult } from '../../model/stepResult.js';
 import { enterSandbox, withLoopStates } from '../../sandbox/sandbox.js';
 import { adoptEarlyDate, type StepContext } from '../../sandbox/stepContext.js';
@@ -80,6 +82,7 @@ export class HostedMachine {
 
   /** Applies an event. Throws if the machine throws or its result cannot be replicated. */
   deliver(base: StepBase, delivery: Delivery, context: StepContext): StepResult {
+    assertTypeLength(delivery);
     const leave = enterSandbox(context, `${this.name}/${base.key}`);
     try {
       return this.createSystem(base.key).deliver(base, delivery);
@@ -109,4 +112,12 @@ export class HostedMachine {
   createSystem(key: string): ActorSystem {
     return new ActorSystem(this.#systemOptions, key);
   }
+}
+
+/** XState's own events are exempt, because their types contain the path of a state. */
+function assertTypeLength({ event }: Delivery): void {
+  const [{ type = '' }, max] = [Object(event) as Partial<EventObject>, limits.eventTypeLengthMax];
+  if (type.length <= max || type.startsWith('xstate.')) return;
+  const problem = `the type of an event has ${type.length} characters`;
+  throw new Rejection('tooLarge', `${problem}; the limit is ${max}`);
 }

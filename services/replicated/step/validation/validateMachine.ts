@@ -5,6 +5,7 @@
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { linkDefinitionOf } from '../../../../machines/xstate/replicatedParts.js';
+import { isTooDeep, tooDeepText } from '../../../../machines/xstate/stateNodes.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -142,6 +143,10 @@ class MachineValidator {
     this.#options = options;
     options.visited.add(machine);
     this.#implementations = implementationsOf(machine);
+    if (isTooDeep(machine.root)) {
+      this.#report(machine.id, tooDeepText, 'move the inner states into a child machine');
+      return;
+    }
     this.#checkContext(machine);
     this.#checkInvocations(machine);
     this.#checkNode(machine.root);
