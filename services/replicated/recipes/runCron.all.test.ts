@@ -127,7 +127,6 @@ describe('a job', () => {
 
   it.each([
     ['returns', undefined],
-    ['returns', 'atLeastOnce'],
     ['notices the loss and returns', undefined],
     ['stops its runner', undefined],
     ['throws', undefined],

@@ -30,8 +30,8 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
    * The delivery guarantee. By default, a run is repeated up to three times if its runner dies, or
    * if its work throws after `signal` has aborted. Any other error ends the tick. With
    * `atLeastOnce`, a run is repeated after any error too, without limit, and even if `missed` would
-   * skip it. With `atMostOnce`, it is never repeated. Work that returns counts as finished, so work
-   * that gives up at `signal` must throw.
+   * skip it. With `atMostOnce`, it is never repeated. Work that returns after the loss of its lease
+   * is repeated only with `atLeastOnce`.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
@@ -252,7 +252,9 @@ class CronRunner {
       else await this.#endRun(context, lease);
       throw error;
     }
-    await this.#endRun(context, lease);
+    // The work may have given up at `signal`, so `atLeastOnce` leaves the tick to be repeated.
+    if (!lease.signal.aborted || this.#options.delivery !== 'atLeastOnce')
+      await this.#endRun(context, lease);
     return this.#fetchContext();
   }
 
