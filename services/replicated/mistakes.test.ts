@@ -69,6 +69,7 @@ describe('an unknown option', () => {
       [machines.count(cluster, { toString: 1 } as object), 'count has no option "toString"'],
       [cluster.execute(undefined!, { id: 'a' } as object), 'its options are signal,'],
       [admin.list({ prefx: 'a' } as object), 'did you mean prefix?'],
+      [(admin.forget as any)({ machine: 'order', key: '7' }, { dryRun: true }), 'one argument'],
     ];
     await Promise.all(calls.map(([call, text]) => expect(call).rejects.toThrow(text)));
     const counts = machines.count(cluster, { leftOut: undefined } as object);

@@ -88,7 +88,7 @@ import { readDeployProgress } from './readDeployProgress.js';
  * ```
  */
 export function actorAdmin(connection: ActorConnection): ActorAdmin {
-  return {
+  return withOneArgument({
     machines: () => summarizeMachines(connection),
     list: (request = {}) => list(connection, copyValue(request)),
     describe: (instance) => describe(connection, copyValue(instance)),
@@ -105,7 +105,19 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
     discard: (request) => repair(connection, 'discard', copyValue(request)),
     erase: (request) =>
       eraseInstances(connection, copyValue(request), () => readCatalog(connection)),
-  };
+  });
+}
+
+/** Options in a second argument would be ignored, so `forget(request, { dryRun })` would act. */
+function withOneArgument(admin: ActorAdmin): ActorAdmin {
+  const methods = Object.entries(admin).map(([name, method]) => [
+    name,
+    (request: unknown, options: unknown) =>
+      typeof options === 'object'
+        ? Promise.reject(new RangeError(`${name} takes one argument; put all options into it`))
+        : method(request),
+  ]);
+  return Object.fromEntries(methods) as ActorAdmin;
 }
 
 /** How many repairs are in flight at a time. It is low, so that other clients are still served. */

@@ -15,7 +15,7 @@ import {
   parseState,
   sessionIdOf,
 } from '../model/packing/packedState.js';
-import { keepingIdentity, withSharedObjects } from '../model/packing/sharedObjects.js';
+import { convertCopies, withSharedObjects } from '../model/packing/sharedObjects.js';
 import type { FeedSettings } from '../model/state/feeds.js';
 import { type Instance, parseAddress } from '../model/state/instance.js';
 import { inSandbox } from '../sandbox/sandbox.js';
@@ -233,19 +233,16 @@ export function migrateState(
   context: StepContext,
 ): PackedState {
   const { address } = versioned;
-  let { from } = versioned;
-  let state = withSharedObjects(versioned.state);
+  let { state, from } = versioned;
   for (const link of migrationsFrom(release, from)) {
-    const migrate = prepareMigration(
-      link,
-      { address, state, from },
-      keepingIdentity(withPlaceholders),
-      context.runsOnce,
-    );
-    state = inSandbox(context, `migrate ${address}`, migrate);
+    const old = { address, state, from };
+    state = convertCopies(state, withPlaceholders, (extension) => {
+      const migrate = prepareMigration(link, old, extension, context.runsOnce);
+      return inSandbox(context, `migrate ${address}`, migrate);
+    });
     from = link.version;
   }
-  return state;
+  return withSharedObjects(state);
 }
 
 /**

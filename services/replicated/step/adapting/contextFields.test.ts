@@ -19,6 +19,25 @@ it.each<[string, unknown, string | undefined]>([
   ['a table', { a: Object.fromEntries(Array.from({ length: 101 }, (_, n) => [n, n])) }, 'a'],
   ['a function that always throws', () => JSON.parse('{'), undefined],
   [
+    'a function that validates its input',
+    ({ input }: any) => ({
+      ...input.more,
+      b: JSON.parse(input).b.c,
+      'c-d': [1, { e: '},f:' }],
+      input,
+    }),
+    'b c-d input',
+  ],
+  [
+    'a function that validates its input first',
+    ({ input }: any) => {
+      const { a, unused } = JSON.parse(input);
+      const lines = unused.map((it: unknown) => ({ inner: it }));
+      return { a, lines, fee: Math.max(a, 1, 2) };
+    },
+    'a fee lines',
+  ],
+  [
     'a loop over the input',
     ({ input }: any) => {
       for (let it = input; it; ) it = it.next;

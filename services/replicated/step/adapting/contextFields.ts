@@ -7,7 +7,10 @@
  * with a stand-in that has everything. A field counts if all calls that return have it, and some
  * call gives it a value. So fields from a spread, or with a random or timed name, do not count.
  *
- * Limits: the fields are unknown if the function throws on both inputs. Arrays, maps and large or
+ * A function that validates its input throws on both. Its fields are then the keys of the object
+ * literal that it returns.
+ *
+ * Limits: the fields are unknown if such a function returns no literal. Arrays, maps and large or
  * deep objects count as one field.
  */
 import type { AnyStateMachine } from 'xstate';
@@ -15,10 +18,11 @@ import { type Packed, unpack } from '../../model/packing/pack.js';
 import type { FieldPath } from '../../model/state/storedCharts.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import { withPlaceholders } from '../machineVersions.js';
+import { returnedKeysOf } from './returnedKeys.js';
 
 export interface InitialField {
   readonly path: FieldPath;
-  /** Absent in a stored chart. */
+  /** Absent in a stored chart, and if only the function's text is known. */
   readonly value?: unknown;
 }
 
@@ -36,7 +40,9 @@ const readsMax = 100_000;
 export function initialFieldsOf(machine: AnyStateMachine): readonly InitialField[] | undefined {
   if (!fieldsByMachine.has(machine)) {
     const contexts = initialContextsOf(machine);
-    fieldsByMachine.set(machine, contexts.length === 0 ? undefined : commonFields(contexts, []));
+    const written = () =>
+      returnedKeysOf(String(machine.config.context as unknown))?.map((key) => ({ path: [key] }));
+    fieldsByMachine.set(machine, contexts.length === 0 ? written() : commonFields(contexts, []));
   }
   return fieldsByMachine.get(machine);
 }

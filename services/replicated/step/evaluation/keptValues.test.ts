@@ -50,22 +50,30 @@ describe('shared objects', () => {
     expect(snapshot.context.queue).toEqual([{ id: 'bob' }]);
   });
 
-  it.each([
-    ['without', undefined],
+  const raise = (job: any) => Object.assign(job, { id: `${job.id}!` });
+  const copy = (job: any) => raise({ ...job });
+  it.each<[string, ((context: any) => object) | undefined, string]>([
+    ['no migration', undefined, 'bob'],
+    ['one that moves them', (it) => ({ ...it, queue: it.queue.toReversed() }), 'bob'],
     [
-      'with',
-      (old: any) => ({
-        ...old,
-        context: { ...old.context, queue: old.context.queue.toReversed() },
-      }),
+      'one that copies each',
+      (it) => ({ queue: it.queue.map(copy), current: copy(it.current) }),
+      'bob!',
     ],
-  ])('survive a deploy %s a migration', (_, migrate) => {
+    [
+      'one that changes each',
+      (it) => ({ queue: it.queue.map(raise), current: raise(it.current) }),
+      'bob!',
+    ],
+  ])('survive a deploy with %s', (_, convert, other) => {
+    const migrate = convert && ((old: any) => ({ ...old, context: convert(old.context) }));
     const queue = instanceOf(config);
     const change = { previous: queue.release, release: releaseOf(machineOf(config), 2, migrate) };
     queue.store(upgradeDraft(change as never, queue.stored, queue.options()));
     queue.release = change.release;
     queue.send(go);
-    expect(queue.snapshot.context.queue).toEqual([{ id: 'bob' }]);
+    expect(queue.snapshot.context.queue).toEqual([{ id: other }]);
+    expect(queue.snapshot.context.current.id).toBe(other.replace('bob', 'ann'));
   });
 });
 
