@@ -329,6 +329,8 @@ export interface ActorAdmin {
   deadLetters(instance: InstanceName): Promise<{
     readonly count: number;
     readonly messages: readonly DeadLetter[];
+    /** Limits a `discard` or `retry` to the dead letters that `count` includes. */
+    readonly until?: number;
     /** @internal Set if the receiver has ended and was removed, and its key is still used. */
     readonly isKeyUsed?: true;
   }>;
@@ -340,26 +342,32 @@ export interface ActorAdmin {
   start(request: InstanceName & { readonly input?: unknown }): Promise<RepairResult>;
   /**
    * Sends an event, which is rejected unless a transition takes it. A single instance is created if
-   * it does not exist, unless it is a workflow. With an `id`, each instance applies the event once,
-   * however often the call is repeated.
+   * it does not exist, unless it is a workflow or `create` is false. With an `id`, each instance
+   * applies the event once, however often the call is repeated.
    */
   send(
-    request: RepairRequest & { readonly event: AdminEvent; readonly id?: string | undefined },
+    request: RepairRequest & {
+      readonly event: AdminEvent;
+      readonly id?: string | undefined;
+      readonly create?: false | undefined;
+    },
   ): Promise<RepairResult>;
   /**
    * Resumes a failed instance, or starts the next attempt of an activity without its delay. With
    * `messages`, it then delivers the dead letters again. If any remain, the outcome is `rejected`.
    * `hadNoEffect` states that the activity which has failed the instance in doubt has had no
-   * effect, so that its next error goes to `onError`.
+   * effect, so that its next error goes to `onError`. With `messages` and the `until` from
+   * `deadLetters`, it delivers only those dead letters, and resumes nothing.
    */
   retry(
     request: RepairRequest & {
       readonly messages?: boolean | undefined;
       readonly hadNoEffect?: boolean | undefined;
+      readonly until?: number | undefined;
     },
   ): Promise<RepairResult>;
-  /** Removes the dead letters of an instance. */
-  discard(request: RepairRequest): Promise<RepairResult>;
+  /** Removes the dead letters of an instance. The `until` from `deadLetters` spares later ones. */
+  discard(request: RepairRequest & { readonly until?: number | undefined }): Promise<RepairResult>;
   /**
    * Stops an instance until `resume`. Its timers and messages wait, its activities are aborted, and
    * the events of clients are rejected.

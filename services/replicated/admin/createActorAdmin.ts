@@ -43,7 +43,7 @@ import { isUnsupported, sendRequest } from '../client/sendRequest.js';
 import type { InspectQuery, InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { copyJson, type Packed } from '../model/packing/pack.js';
 import { toStored } from '../model/state/commandCodec.js';
-import { addressOf } from '../model/state/instance.js';
+import { addressOf, isCount } from '../model/state/instance.js';
 import { earlierReleaseReason, type SendResult } from '../model/state/instanceCommand.js';
 import type { RepairCommand } from '../model/systemCommand.js';
 import {
@@ -324,13 +324,14 @@ async function history(connection: ActorConnection, instance: InstanceName) {
 async function deadLetters(connection: ActorConnection, instance: InstanceName) {
   const catalog = await readCatalog(connection);
   const query = { inspect: 'deadLetters', ...catalog.resolveReceiver(instance) } as const;
-  const { summary, messages = [], isKeyUsed } = (await inspect(connection, query)) ?? {};
+  const { summary, messages = [], until, isKeyUsed } = (await inspect(connection, query)) ?? {};
   // This throws for a misspelt machine.
   if (summary === undefined) catalog.resolve(instance);
   const { toPublic } = catalog;
   return {
     count: summary?.deadLetters ?? 0,
     messages: messages.map((it) => ({ ...it, from: toPublic(it.from), to: toPublic(it.to) })),
+    ...(until !== undefined && { until }),
     ...(isKeyUsed && { isKeyUsed }),
   };
 }
@@ -355,8 +356,9 @@ async function start(
 }
 
 const ownFields: Partial<Record<RepairOperation, readonly string[]>> = {
-  send: ['event', 'id'],
-  retry: ['messages', 'hadNoEffect'],
+  send: ['event', 'id', 'create'],
+  retry: ['messages', 'hadNoEffect', 'until'],
+  discard: ['until'],
 };
 
 async function repair(
@@ -367,12 +369,21 @@ async function repair(
     readonly id?: string | undefined;
     readonly messages?: boolean | undefined;
     readonly hadNoEffect?: boolean | undefined;
+    readonly create?: false | undefined;
+    readonly until?: number | undefined;
   },
 ): Promise<RepairResult> {
   const targetFields = 'where' in Object(request) ? ['where', ...pageFields] : ['machine', 'key'];
   const isSend = operation === 'send';
   assertFields(operation, request, [...targetFields, 'dryRun', ...(ownFields[operation] ?? [])]);
-  const { dryRun = false, event, id, messages = false, hadNoEffect } = request;
+  const { dryRun = false, event, id, messages = false, hadNoEffect, create, until } = request;
+  if (![undefined, false].includes(create)) throw new RangeError('create must be false or absent');
+  if (until !== undefined) {
+    if (!isCount(until)) throw new RangeError('until must come from deadLetters');
+    if ('where' in request || dryRun || hadNoEffect)
+      throw new RangeError('until cannot be combined with where, dryRun or hadNoEffect');
+    if (operation === 'retry' && !messages) throw new RangeError('until needs messages: true');
+  }
   if (hadNoEffect !== undefined && typeof hadNoEffect !== 'boolean')
     throw new RangeError('hadNoEffect must be true or false');
   if (typeof messages !== 'boolean') throw new RangeError('messages must be true or false');
@@ -389,7 +400,14 @@ async function repair(
   if (!('where' in request)) {
     const name =
       operation === 'discard' ? catalog.resolveReceiver(request) : catalog.resolve(request);
-    const outcome = await (dryRun ? plan(connection, operation, name, messages) : execute(name));
+    let outcome: RepairOutcome;
+    if (until !== undefined) {
+      const limited = operation === 'discard' ? 'discardUntil' : 'redeliver';
+      const command = { kind: 'repair', operation: limited, release, ...name, until } as const;
+      outcome = await executeRepair(connection, command);
+    } else if (dryRun) outcome = await plan(connection, operation, name, messages, create);
+    // Any filter, even an empty one, skips an instance that does not exist.
+    else outcome = await execute(name, create === false ? {} : undefined);
     return { instances: [toPublic(outcome)] };
   }
   const { limit = Number.POSITIVE_INFINITY } = request;
@@ -444,6 +462,7 @@ async function plan(
   operation: RepairOperation,
   { machine, key }: InstanceName,
   withMessages: boolean,
+  mayCreate = true,
 ): Promise<RepairOutcome> {
   const receiver =
     withMessages || operation === 'discard' || operation === 'forget'
@@ -456,7 +475,7 @@ async function plan(
       const outcome = operation === 'forget' ? 'planned' : 'skipped';
       return { machine, key, outcome, reason: usedKeyReason };
     }
-    const outcome = operation === 'send' ? 'planned' : 'skipped';
+    const outcome = operation === 'send' && mayCreate ? 'planned' : 'skipped';
     return { machine, key, outcome, reason: missingReason };
   }
   const reason = obstacleToRequest(operation, instance, withMessages);
@@ -491,7 +510,7 @@ async function executeRepair(
   const execute = (next: RepairCommand): Promise<RepairReply> =>
     sendRequest(connection, 'execute', toStored(next));
   try {
-    if (command.operation === 'redeliver' || command.operation === 'discard') {
+    if (['redeliver', 'discard', 'discardUntil'].includes(command.operation)) {
       const { outcome, reason, value } = await repairDeadLetters(command, execute);
       return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
     }

@@ -5,8 +5,11 @@ import { rejectionTextOf } from './sendRequest.js';
 
 type Reply = RepairReply & { readonly index?: number };
 
+const noDiscardUntilReason =
+  'sparing later dead letters needs feature level 10; finish the upgrade, or discard all of them with `raftchart actors discard`';
+
 /**
- * Executes a `redeliver` or a `discard`. A `redeliver` is continued while it makes progress, since
+ * Executes a `redeliver` or a discard. A `redeliver` is continued while it makes progress, since
  * one log entry delivers a bounded number of messages. Resolves with the last reply.
  */
 export async function repairDeadLetters(
@@ -16,6 +19,8 @@ export async function repairDeadLetters(
   // The first messages may change the state that the filter has selected.
   const { where: _, ...unconditional } = command;
   let reply = await execute(command).catch((error: unknown): Reply => {
+    if (rejectionTextOf(error, 'noDiscardUntil') !== undefined)
+      return { outcome: 'rejected', reason: noDiscardUntilReason };
     if (rejectionTextOf(error, 'noDeadLetters') === undefined) throw error;
     return { outcome: 'skipped', reason: noDeadLettersReason };
   });

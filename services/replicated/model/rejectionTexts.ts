@@ -42,6 +42,8 @@ const specialCases = {
   noErasure: /^invalid system command: \{"duty":"(?:erase|purge)"/u,
   /** The group is below feature level 9, and so has no dead letters. */
   noDeadLetters: /^invalid system command: .*"operation":"(?:redeliver|discard)"/su,
+  /** The group is below feature level 10, and can discard only all dead letters of a receiver. */
+  noDiscardUntil: /^invalid system command: .*"operation":"discardUntil"/su,
   /** 0.2.0 has mistaken a list query for the query of one instance. */
   noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
   /** An upgrade has found instances that the new version cannot run. */

@@ -223,11 +223,14 @@ export interface CatchUpCommand {
  */
 export interface RepairCommand extends Pick<SendCommand, 'machine' | 'key' | 'id' | 'release'> {
   readonly kind: 'repair';
-  /** `redeliver` and `discard` act on dead letters, and need feature level 9. */
-  readonly operation: RepairOperation | 'redeliver';
-  /** Continues a `redeliver` with the dead letters that are numbered up to this value. */
+  /**
+   * `redeliver` and `discard` act on dead letters, and need feature level 9. `discardUntil` needs
+   * level 10. It has a name of its own, because a lower level would ignore `until` and discard all.
+   */
+  readonly operation: RepairOperation | 'redeliver' | 'discardUntil';
+  /** Limits a `redeliver` or `discardUntil` to the dead letters that are numbered up to this. */
   readonly until?: number | undefined;
-  /** If set, the repair is skipped unless the instance exists and matches. */
+  /** If set, the repair is skipped unless the instance exists and matches. It may be empty. */
   readonly where?: AdminFilter;
   /** The event of a `send`. */
   readonly event?: Packed;
@@ -404,6 +407,7 @@ const parsers: {
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
   repair: (command) => {
     validateSend({ ...command, kind: 'send', events: [] });
+    if (command.operation === 'discardUntil') return isCount(command.until) ? command : undefined;
     return [...repairOperations, 'redeliver'].includes(command.operation) ? command : undefined;
   },
   // The commands `retry` and `forget` are validated later, when they are applied.

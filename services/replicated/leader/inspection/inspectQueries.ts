@@ -59,6 +59,8 @@ export interface InspectReplies {
   readonly deadLetters: {
     readonly summary?: InstanceSummary | undefined;
     readonly messages?: readonly DeadLetter[];
+    /** The number of the newest dead letter. Servers before 0.9.0 do not report it. */
+    readonly until?: number | undefined;
     /** Set if the instance has ended and was removed, and its key is still used. */
     readonly isKeyUsed?: true;
   } | null;
@@ -96,15 +98,14 @@ export function inspect(
   }
   const address = addressOf(query.machine, query.key);
   if (query.inspect === 'deadLetters') {
-    const messages = store.outbox.deadLetters
-      .of(address)
-      .slice(0, describedMessagesMax)
-      .map((letter) => ({
-        ...describeMessage(letter, waitsSinceMs(letter)),
-        error: letter.error!,
-      }));
+    const letters = store.outbox.deadLetters.of(address);
+    const newest = letters.length > 0 && { until: letters.at(-1)!.number };
+    const messages = letters.slice(0, describedMessagesMax).map((letter) => ({
+      ...describeMessage(letter, waitsSinceMs(letter)),
+      error: letter.error!,
+    }));
     const key = store.receipts.isKeyUsed(address) && ({ isKeyUsed: true } as const);
-    return { inspected: { summary: summaryAt(store, address), messages, ...key } };
+    return { inspected: { summary: summaryAt(store, address), messages, ...newest, ...key } };
   }
   const instance = store.get(address);
   if (instance === undefined) return { inspected: null };

@@ -30,8 +30,9 @@ export class DeadLetters {
     if (cause === 'forgotten') this.drop(address, 'discarded');
   }
 
-  drop(address: string, reason: 'expired' | 'discarded'): void {
-    const letters = this.#context.store.outbox.deadLetters.take(address);
+  /** Drops the oldest `count` dead letters of an address, by default all. */
+  drop(address: string, reason: 'expired' | 'discarded', count?: number): void {
+    const letters = this.#context.store.outbox.deadLetters.take(address, count);
     if (letters.length > 0)
       this.countDropped(address, JSON.parse(letters[0]!.event) as Packed, reason, letters.length);
   }

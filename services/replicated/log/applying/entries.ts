@@ -264,7 +264,7 @@ function capabilityOf(command: SystemCommand): Capability {
   const name = command.kind === 'repair' ? command.operation : command.kind;
   if (name === 'expireRates') return 'rateLimits';
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
-  if (name === 'removeFinished') return 'safeCalls';
+  if (name === 'removeFinished' || name === 'discardUntil') return 'safeCalls';
   if (name === 'restored') return 'restoredVersions';
   if (name === 'feeds') return 'feeds';
   if (name === 'feedProgress' || name === 'trimFeed') return 'feedReaders';

@@ -220,6 +220,38 @@ describe('a failed receiver', () => {
   });
 });
 
+describe('an operator’s event with `create: false`', () => {
+  const request = { ...ann, event: { type: 'end' }, id: 'once', create: false };
+
+  it.each([9, 10])('creates no instance at feature level %i', async (level) => {
+    const { admin } = setUp(level);
+    for (const dryRun of [true, false])
+      expect((await admin('send', { ...request, dryRun })).instances).toMatchObject([
+        { outcome: 'skipped', reason: 'it does not exist' },
+      ]);
+    expect(await admin('describe')).toBeNull();
+  });
+
+  it('is known as a repetition after it has ended its instance', async () => {
+    const { admin, send } = setUp();
+    await send('seller', 'credit');
+    expect((await admin('send', request)).instances).toMatchObject([{ outcome: 'done' }]);
+    expect((await admin('send', request)).instances).toMatchObject([
+      { outcome: 'skipped', reason: 'it has seen this id before' },
+    ]);
+  });
+
+  it('creates no instance under an id that a forgotten one has ignored', async () => {
+    const { admin, cluster, logic } = setUp();
+    const [event, id] = [{ type: 'end' }, 'once'];
+    await cluster.settled(logic('seller').execute({ type: 'rest' }));
+    await cluster.settled(logic('seller').execute(event, { id, rejectUnhandled: false }));
+    await admin('forget');
+    await admin('send', request);
+    expect(await admin('describe')).toBeNull();
+  });
+});
+
 describe('a receiver that throws', () => {
   async function withDeadLetters(count: number, sender = 'plain', type = 'pay', level?: number) {
     const world = setUp(level);
@@ -304,6 +336,58 @@ describe('a receiver that throws', () => {
       expect([(await admin('deadLetters')).count, drops]).toEqual([2, { threw: 3 }]);
     },
   );
+
+  async function withLaterDeadLetter(level?: number) {
+    const world = await withDeadLetters(2, 'plain', 'pay', level);
+    const { until } = await world.admin('deadLetters');
+    world.bugs.credit = () => true;
+    await world.send('plain', 'pay', [7]);
+    const kept = async () =>
+      (await world.admin('deadLetters')).messages.map((it: any) => it.event.n);
+    return { ...world, seen: { ...ann, until }, kept };
+  }
+
+  it('keeps the dead letters that came after the `until` of a discard', async () => {
+    const { admin, seen, kept, drops } = await withLaterDeadLetter();
+    for (const outcome of ['done', 'skipped'])
+      expect((await admin('discard', seen)).instances).toMatchObject([{ outcome }]);
+    expect([await kept(), drops]).toEqual([[7], { discarded: 2 }]);
+  });
+
+  it('refuses a discard with `until` at feature level 9', async () => {
+    const { admin, seen, kept } = await withLaterDeadLetter(9);
+    expect((await admin('discard', seen)).instances).toMatchObject([
+      { outcome: 'rejected', reason: expect.stringContaining('needs feature level 10') },
+    ]);
+    expect(await kept()).toEqual([0, 1, 7]);
+  });
+
+  it.each([9, 10])('gets each dead letter up to `until` once, at level %i', async (level) => {
+    const { admin, bugs, seen, kept, contextOf } = await withLaterDeadLetter(level);
+    bugs.credit = (n) => n === 1;
+    await admin('retry', { ...seen, messages: true });
+    bugs.credit = () => false;
+    await admin('retry', { ...seen, messages: true });
+    expect([(await contextOf('seller')).credits, await kept()]).toEqual([[0], [7, 1]]);
+  });
+
+  it('is not resumed by a retry with `until`', async () => {
+    const { admin, bugs, send, seen } = await withLaterDeadLetter();
+    await send('seller', 'report');
+    bugs.report = false;
+    expect((await admin('retry', { ...seen, messages: true })).instances).toMatchObject([
+      { outcome: 'skipped', reason: 'it has failed' },
+    ]);
+  });
+
+  it.each([
+    ['discard', { ...ann, until: '1' }, 'must come from deadLetters'],
+    ['discard', { where: { machine: 'seller' }, until: 1 }, 'cannot be combined'],
+    ['discard', { ...ann, until: 1, dryRun: true }, 'cannot be combined'],
+    ['retry', { ...ann, until: 1 }, 'needs messages'],
+  ])('refuses %s with %j', async (method, request, problem) => {
+    await expect(setUp().admin(method, request)).rejects.toThrow(problem);
+  });
 
   it.each(['discard', 'forget'])('loses its dead letters by %s', async (method) => {
     const { admin, drops } = await withDeadLetters(2);

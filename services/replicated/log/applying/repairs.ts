@@ -89,7 +89,8 @@ export class Repairs {
     const { machines } = context.catalog(command.release ?? 1);
     const { operation, machine, key } = command;
     // Dead letters can outlive the machine of a receiver that does not exist.
-    resolveAddress<unknown>(command, operation === 'discard' ? new Map([[machine, {}]]) : machines);
+    const isDiscard = operation === 'discard' || operation === 'discardUntil';
+    resolveAddress<unknown>(command, isDiscard ? new Map([[machine, {}]]) : machines);
     const address = addressOf(machine, key);
     upgrader.adapt(address);
     // The filter must see the state that the event will find.
@@ -112,7 +113,7 @@ export class Repairs {
 
   /** A repeated event for a named instance is reported as such, even if the instance has ended. */
   protected isRepeatedSend({ operation, where, id }: RepairCommand, address: string): boolean {
-    if (operation !== 'send' || where !== undefined || id === undefined) return false;
+    if (operation !== 'send' || where?.machine !== undefined || id === undefined) return false;
     return this.parts.context.store.receipts.get(address, id) !== undefined;
   }
 
@@ -138,12 +139,13 @@ export class Repairs {
     const { operation } = command;
     if (operation === 'redeliver') return this.#redeliverDeadLetters(command);
     const address = addressOf(command.machine, command.key);
+    if (operation === 'discardUntil') return this.#discardUntil(address, command.until!);
     if (operation === 'discard' || operation === 'forget') {
       if (operation === 'forget') this.#forget(address);
       else this.parts.deadLetters.drop(address, 'discarded');
       return { outcome: 'done' };
     }
-    if (operation === 'send' || instance === undefined) return this.#send(command, index);
+    if (operation === 'send' || instance === undefined) return this.#send(command, instance, index);
     const { context, writer, messages, inbox } = this.parts;
     const { store, logTimeMs: atMs } = context;
     if (operation === 'retry' && instance.failure !== undefined)
@@ -162,6 +164,15 @@ export class Repairs {
     };
   }
 
+  #discardUntil(address: string, until: number): RepairReply {
+    const { context, deadLetters } = this.parts;
+    const letters = context.store.outbox.deadLetters.of(address);
+    const count = letters.findLastIndex(({ number }) => number <= until) + 1;
+    if (count === 0) return { outcome: 'skipped', reason: 'those dead letters are gone' };
+    deadLetters.drop(address, 'discarded', count);
+    return { outcome: 'done' };
+  }
+
   #redeliverDeadLetters(command: RepairCommand): RepairReply {
     const { outbox } = this.parts.context.store;
     const { machine, key, until = outbox.lastNumber } = command;
@@ -174,10 +185,18 @@ export class Repairs {
     return { outcome: 'rejected', reason, ...(remaining > 0 && { remaining, until }) };
   }
 
-  #send(command: RepairCommand, index: number): RepairReply {
+  #send(command: RepairCommand, instance: Instance | undefined, index: number): RepairReply {
     const { context, events } = this.parts;
-    const { kind: _, operation: _operation, where: _where, event = null, ...target } = command;
-    const sendCommand = { ...target, kind: 'send', events: [event], strict: true } as const;
+    const { kind: _, operation: _operation, where, event = null, ...target } = command;
+    // An id has let the event come this far, but it may turn out to be no repetition.
+    const creation = where !== undefined && instance === undefined && ({ start: false } as const);
+    const sendCommand = {
+      ...target,
+      ...creation,
+      kind: 'send',
+      events: [event],
+      strict: true,
+    } as const;
     const { outcomes, duplicate } = events.sendAll(sendCommand, index, context.logTimeMs);
     if (duplicate) return { outcome: 'skipped', reason: repeatedIdReason };
     const outcome = outcomes[0]!;

@@ -110,13 +110,13 @@ export const failedAgainReason = 'it has failed afterwards, and needs a retry';
 
 /** Returns why a repair does not apply to an instance, or undefined if it does. */
 export function obstacleOf(
-  operation: RepairOperation | 'redeliver',
+  operation: RepairOperation | 'redeliver' | 'discardUntil',
   { status, condition, pausedAtMs, deadLetters, isMissing }: InstanceSummary,
 ): string | undefined {
   const isPaused = pausedAtMs !== undefined;
-  if (operation === 'discard' || operation === 'redeliver') {
+  if (operation === 'discard' || operation === 'discardUntil' || operation === 'redeliver') {
     if (deadLetters === undefined) return noDeadLettersReason;
-    if (operation === 'discard' || isMissing) return undefined;
+    if (operation !== 'redeliver' || isMissing) return undefined;
   }
   if (operation === 'forget') return undefined;
   if (isMissing) return missingReason;
