@@ -8,8 +8,8 @@ import type {
   RepairOutcome,
   RepairRequest,
 } from '../../services/operations/admin/actorAdmin.js';
+import { repeatedIdReason } from '../../services/operations/admin/actorAdmin.js';
 import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
-import { repeatedIdReason } from '../../services/replicated/reads/listing/instanceSummary.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, textTable } from '../terminal/textTable.js';
 import {

@@ -219,13 +219,13 @@ it('the console delivers and discards dead letters', needs(chromiumProgram), asy
   const page = await openPage(browser, `http://127.0.0.1:${port}/#actors`);
   const click = (role: 'link' | 'button', name: RegExp) => page.getByRole(role, { name }).click();
   await click('link', /^dead letters$/u);
-  await click('link', /^ann/u);
+  await click('link', /^seller ann/u);
   await shows(page, '.instance', /Dead letters.*credit.*deal 7.*no fee for <img/isu);
   await keepPicture(page, 'dead-letters');
   expect(await axeFindings(page)).toEqual([]);
   await click('button', /^Deliver again$/u);
   await shows(page, '.instance', /credits"?: 2/u);
-  await click('link', /^bob.*missing/u);
+  await click('link', /^seller bob.*missing/u);
   await click('button', /^Discard…$/u);
   await click('button', /^Discard$/u);
   await shows(page, '.instances ul', /No instance matches/u);

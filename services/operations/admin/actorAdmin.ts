@@ -283,6 +283,9 @@ export interface RepairOutcome extends InstanceName {
   readonly value?: ActiveStates;
 }
 
+/** The `reason` of a `send` that is skipped as a repetition. */
+export const repeatedIdReason = 'it has seen this id before';
+
 export interface RepairResult {
   readonly instances: readonly RepairOutcome[];
   /** Set if `limit` was reached, and more instances may match. */

@@ -6,7 +6,8 @@ import { rejectionTextOf } from './sendRequest.js';
 type Reply = RepairReply & { readonly index?: number };
 
 const noDiscardUntilReason =
-  'sparing later dead letters needs feature level 10; finish the upgrade, or discard all of them with `raftchart actors discard`';
+  'sparing later dead letters needs feature level 10; ' +
+  'finish the upgrade, or discard all of them with `raftchart actors discard`';
 
 /**
  * Executes a `redeliver` or a discard. A `redeliver` is continued while it makes progress, since

@@ -25,8 +25,14 @@ export function timeText(ms: number): string {
 
 const jsonLengthMax = 20_000;
 
-export function jsonText(value: unknown): string {
-  const text = JSON.stringify(value, undefined, 2) ?? '';
+/** Replaces the stored form of an error with its fields. */
+function withErrorFields(_key: string, value: unknown): unknown {
+  const { $error } = Object(value) as { readonly $error?: Record<string, unknown> };
+  return typeof $error === 'object' ? { ...$error, $classes: undefined } : value;
+}
+
+export function jsonText(value: unknown, indent = 2): string {
+  const text = JSON.stringify(value, withErrorFields, indent) ?? '';
   const omitted = text.length - jsonLengthMax;
   return omitted > 0
     ? `${text.slice(0, jsonLengthMax)}\n… ${countText(omitted)} more characters`

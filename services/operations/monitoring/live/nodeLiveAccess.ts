@@ -63,14 +63,16 @@ export class LiveAccess {
   }
 
   /** Returns an error response if the request may not see the view, and undefined otherwise. */
-  rejectionOf({ query, exchange: { request } }: RouteRequest): RouteResponse | undefined {
+  rejectionOf({ query, exchange: { request, method } }: RouteRequest): RouteResponse | undefined {
     const host = hostNameOf(hostHeaderOf(request)) ?? '';
     // A name that an attacker controls can resolve to this server (DNS rebinding).
     if (host !== 'localhost' && isIP(host) === 0 && !this.#isKnownHost(host)) {
       const remedy = 'list its name in --http-hosts, or in the option hosts';
       return { status: 403, body: `the live view does not answer to this Host; ${remedy}\n` };
     }
-    if (this.#hasAdminToken(request)) return undefined;
+    // A browser that opens a page or a stream cannot set a header.
+    const inAddress = method === 'POST' ? undefined : query.get('token');
+    if (this.#hasAdminToken(request, inAddress)) return undefined;
     if (this.#tokenDigest === undefined) {
       if (isLoopback({ host, port: 0 }) && isDirectlyOnLoopback(request)) return undefined;
       const remedy = 'set --http-token, or the option token';
@@ -103,10 +105,12 @@ export class LiveAccess {
     return { status: 403, body: 'a page of this origin may not use the console\n' };
   }
 
-  /** The admin token is never read from the address, which browsers and proxies record. */
-  #hasAdminToken(request: WebRequest): boolean {
+  /** A change never takes the admin token from the address, which browsers and proxies record. */
+  #hasAdminToken(request: WebRequest, inAddress?: string | null): boolean {
     const digest = this.#adminTokenDigest;
-    return digest !== undefined && timingSafeEqual(digestOf(bearerOf(request)), digest);
+    return (
+      digest !== undefined && timingSafeEqual(digestOf(inAddress ?? bearerOf(request)), digest)
+    );
   }
 
   /** Whether a page from `origin` may read the stream. Check `rejectionOf` before this. */

@@ -1,6 +1,6 @@
 /** Applies an operator's commands for one instance, such as retry, forget, pause and send. */
 
-import type { InstanceSummary } from '../../../operations/admin/actorAdmin.js';
+import { type InstanceSummary, repeatedIdReason } from '../../../operations/admin/actorAdmin.js';
 import { Rejection } from '../../model/rejection.js';
 import { contextOf, matchesContext } from '../../model/state/fieldIndex.js';
 import { addressOf, type Instance, type InstanceFailure } from '../../model/state/instance.js';
@@ -18,7 +18,6 @@ import {
   missingReason,
   obstacleOf,
   type RepairReply,
-  repeatedIdReason,
   summaryAt,
   summaryOf,
 } from '../../reads/listing/instanceSummary.js';

@@ -104,7 +104,6 @@ export interface RepairReply extends Backlog {
 
 export const missingReason = 'it does not exist';
 export const usedKeyReason = 'it has ended, and its final state is gone';
-export const repeatedIdReason = 'it has seen this id before';
 export const noDeadLettersReason = 'it has no dead letters';
 export const failedAgainReason = 'it has failed afterwards, and needs a retry';
 

@@ -23,7 +23,7 @@ import { InstanceList } from './InstanceList.js';
 import { InstancePanel } from './InstancePanel.js';
 import { useRepairs } from './repairs.js';
 import { hashOf, type Selection, select } from './selection.js';
-import { usePoll } from './usePoll.js';
+import { problemSentence, usePoll } from './usePoll.js';
 
 /** The room beside a state's name for its two counts, in px. */
 const countsWidth = 140;
@@ -31,49 +31,51 @@ const countsWidth = 140;
 export function Console({ selection }: { readonly selection: Selection }): JSX.Element {
   const repairs = useRepairs();
   const { value, error } = usePoll('machines', repairs.revision, (admin) => admin.machines());
-  const receiver = usePoll('dead letters', repairs.revision, (admin) =>
+  const hasDeadLetters = usePoll('dead letters', repairs.revision, (admin) =>
     admin.list({ deadLetters: true, limit: 1 }),
-  ).value?.instances[0];
+  ).value?.instances.length;
   const machines = value?.machines ?? [];
-  const machine =
-    machines.find(({ name }) => name === selection.machine) ??
-    machines.find(({ byCondition }) => byCondition.failed + byCondition.retrying > 0) ??
-    machines[0];
-  const current = machine?.name === selection.machine ? selection : { machine: machine?.name };
+  const machine = machines.find(({ name }) => name === selection.machine);
+  const current = value === undefined ? selection : withDefaults(selection, machines);
   // Pin the default, so that the list does not jump to another machine when one of those fails.
   useEffect(() => {
     document.title = 'Actors – raftchart';
-    if (machine && current !== selection) location.replace(hashOf(current));
+    if (current !== selection) location.replace(hashOf(current));
   });
+  const name = selection.key &&
+    selection.machine && { machine: selection.machine, key: selection.key };
   return (
     <div class="console">
       <header>
         <h1>raftchart</h1>
         <PageTabs current="Actors" />
         <p role="status" class="bad">
-          {error && problemText(error)}
+          {error && statusText(error)}
         </p>
         {(['failed', 'retrying'] as const).map((condition) => {
-          const affected = machines.filter(({ byCondition }) => byCondition[condition] > 0);
-          const count = affected.reduce((sum, { byCondition }) => sum + byCondition[condition], 0);
-          const href = hashOf({ machine: affected[0]?.name, condition });
+          const count = machines.reduce((sum, { byCondition }) => sum + byCondition[condition], 0);
+          const href = hashOf({ all: true, condition });
           return (
             count > 0 && (
-              <a key={condition} class={`tag ${condition}`} href={href}>
+              <a key={condition} class={`tag ${condition}`} href={href} onClick={revealList}>
                 {countText(count)} {condition}
               </a>
             )
           );
         })}
-        {receiver && (
-          <a class="tag failed" href={hashOf({ machine: receiver.machine, deadLetters: true })}>
+        {Boolean(hasDeadLetters) && (
+          <a
+            class="tag failed"
+            href={hashOf({ all: true, deadLetters: true })}
+            onClick={revealList}
+          >
             dead letters
           </a>
         )}
         <ThemeButton />
       </header>
       <DeployCard />
-      {machine && (
+      {machines.length > 0 && (
         <main class={error ? 'stale' : ''}>
           <div class="machines">
             {value?.workers && <WorkersCard workers={value.workers} />}
@@ -81,23 +83,40 @@ export function Console({ selection }: { readonly selection: Selection }): JSX.E
               <MachineCard key={item.name} machine={item} selection={current} />
             ))}
           </div>
-          <InstanceList machine={machine} selection={current} repairs={repairs} />
+          <InstanceList machines={machines} selection={current} repairs={repairs} />
           <InstancePanel
-            key={hashOf({ machine: machine.name, key: current.key })}
+            key={hashOf({ machine: current.machine, key: current.key })}
             machine={machine}
-            instanceKey={current.key}
+            name={name || undefined}
             repairs={repairs}
           />
         </main>
       )}
-      {repairs.dialog}
+      {repairs.dialogs}
     </div>
   );
 }
 
-function problemText(error: Error): string {
-  if (!(error instanceof AdminHttpError)) return 'The server does not respond.';
-  if (error.status !== 404) return error.message;
+/** Returns the selection itself if it needs no default. */
+function withDefaults(selection: Selection, machines: readonly MachineSummary[]): Selection {
+  const { all, machine, key } = selection;
+  if (all || machines.length === 0 || machines.some(({ name }) => name === machine))
+    return selection;
+  // Dead letters outlive the machine of their receiver.
+  if (machine && key) return { all: true, machine, key, deadLetters: true };
+  const troubled = machines.find(
+    ({ byCondition }) => byCondition.failed + byCondition.retrying > 0,
+  );
+  return { machine: (troubled ?? machines[0]!).name };
+}
+
+/** On a narrow screen, the list is below the charts. */
+function revealList(): void {
+  document.querySelector('.instances')?.scrollIntoView({ block: 'nearest' });
+}
+
+function statusText(error: Error): string {
+  if (!(error instanceof AdminHttpError) || error.status !== 404) return problemSentence(error);
   return 'This server has no console: it needs --machines, or the live view’s option actors.';
 }
 
@@ -124,8 +143,11 @@ function WorkersCard({ workers }: { readonly workers: readonly WorkerSummary[] }
 function MachineCard(props: { machine: MachineSummary; selection: Selection }): JSX.Element {
   const { name, chart, total, byState, troubledByState } = props.machine;
   const layout = useMemo(() => columnLayout(chart, countsWidth), [JSON.stringify(chart)]);
-  const isSelected = props.selection.machine === name;
-  const { state: selected, fields, orderBy, order }: Selection = isSelected ? props.selection : {};
+  const isSelected = !props.selection.all && props.selection.machine === name;
+  const { condition, deadLetters, prefix } = props.selection;
+  // The other filters belong to one machine.
+  const filter: Selection = isSelected ? props.selection : { condition, deadLetters, prefix };
+  const selected = filter.state;
   return (
     <section class={`card ${isSelected ? 'selected' : ''}`}>
       <h2>
@@ -149,10 +171,9 @@ function MachineCard(props: { machine: MachineSummary; selection: Selection }): 
               selected={selected}
               onSelect={(state) =>
                 select({
+                  ...filter,
                   machine: name,
-                  fields,
-                  orderBy,
-                  order,
+                  key: undefined,
                   state: state === selected ? '' : state,
                 })
               }

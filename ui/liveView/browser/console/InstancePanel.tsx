@@ -7,44 +7,70 @@ import type {
   InstanceName,
   MachineSummary,
 } from '../../../../services/operations/admin/actorAdmin.js';
+import type { AdminHttpError } from '../../../../services/operations/admin/httpAdmin.js';
 import { childText, eventText, stateText } from '../../statePaths.js';
 import { countText, jsonText, timeText } from '../formats.js';
+import { ActionButton } from './dialogs.js';
 import { ConditionTag } from './InstanceList.js';
 import { Replay } from './Replay.js';
 import type { Repairs } from './repairs.js';
 import { hashOf } from './selection.js';
-import { usePoll } from './usePoll.js';
+import { problemSentence, usePoll } from './usePoll.js';
 
+/** `machine` is undefined if the module no longer has it. Only dead letters remain of it then. */
 export function InstancePanel(props: {
-  readonly machine: MachineSummary;
-  readonly instanceKey: string | undefined;
+  readonly machine: MachineSummary | undefined;
+  readonly name: InstanceName | undefined;
   readonly repairs: Repairs;
 }): JSX.Element {
-  const { machine, instanceKey: key, repairs } = props;
-  const name = { machine: machine.name, key: key! };
-  const { value, error } = usePoll('instance', repairs.revision, async (admin) =>
-    key === undefined
-      ? undefined
-      : Promise.all([admin.describe(name), admin.history(name), admin.deadLetters(name)]),
+  const { machine, name, repairs } = props;
+  const { value, error, revision } = usePoll(
+    machine ? 'instance' : 'receiver',
+    repairs.revision,
+    async (admin) =>
+      name &&
+      Promise.all([
+        machine && admin.describe(name),
+        machine && admin.history(name),
+        admin.deadLetters(name).catch((reason: unknown) => {
+          // The server knows such a machine only while it has dead letters.
+          if (machine || (reason as AdminHttpError).status !== 400) throw reason;
+        }),
+      ]),
   );
-  const [instance, history, letters] = value ?? [];
-  const deadLetters = letters?.count ? <DeadLetters {...{ ...letters, name, repairs }} /> : null;
-  if (!instance) {
-    let hint = error?.message ?? (value ? `There is no instance ${key}.` : 'Loading…');
-    if (key === undefined)
-      hint = 'Click a state to list its instances, and an instance to see its history.';
+  if (name === undefined) {
     return (
       <section class="card instance" aria-label="Instance">
-        <p class="hint">{hint}</p>
+        <p class="hint">Click a state to list its instances, and an instance to see its history.</p>
+      </section>
+    );
+  }
+  const { key } = name;
+  const [instance, history, letters] = value ?? [];
+  // A repair is offered again only once the page shows the effect of the previous one.
+  const isReady = revision === repairs.revision && !repairs.isBusy(name);
+  const isPaused = instance?.pausedAtMs !== undefined;
+  const isRunning = instance?.status === 'active' && !isPaused;
+  const isDeliverable = machine !== undefined && (!instance || isRunning);
+  const deadLetters = letters?.count ? (
+    <DeadLetters {...{ ...letters, name, repairs, isReady, isDeliverable }} />
+  ) : null;
+  if (!instance || !machine) {
+    const missing = machine ? `instance ${key}` : `machine ${name.machine}`;
+    const hint = value ? `There is no ${missing}.` : 'Loading…';
+    return (
+      <section class="card instance" aria-label="Instance">
+        <p class="hint">{error ? problemSentence(error) : hint}</p>
         {deadLetters && <div class="details">{deadLetters}</div>}
       </section>
     );
   }
-  const { condition, pausedAtMs, status } = instance;
-  const button = (label: string, act: () => void, style = '') => (
-    <button type="button" class={style} onClick={act}>
+  const canRetry = !isPaused && ['failed', 'retrying'].includes(instance.condition);
+  // Every button keeps its place, so that none moves under the pointer.
+  const button = (label: string, isOffered: boolean, act: () => void, style = '') => (
+    <ActionButton class={style} disabled={!isOffered || !isReady} act={act}>
       {label}
-    </button>
+    </ActionButton>
   );
   return (
     <section class="card instance" aria-label="Instance">
@@ -55,13 +81,11 @@ export function InstancePanel(props: {
           </b>
           <ConditionTag {...instance} />
         </h2>
-        {(condition === 'failed' || condition === 'retrying') &&
-          button('Retry', () => repairs.run('retry', name), 'primary')}
-        {pausedAtMs !== undefined
-          ? button('Resume', () => repairs.run('resume', name))
-          : status !== 'done' && button('Pause', () => repairs.run('pause', name))}
-        {status === 'active' && button('Send…', () => repairs.compose(machine, key))}
-        {button('Forget…', () => repairs.confirmForget(name))}
+        {button('Retry', canRetry, () => repairs.run('retry', name), canRetry ? 'primary' : '')}
+        {button('Pause', isRunning, () => repairs.run('pause', name))}
+        {button('Resume', isPaused, () => repairs.run('resume', name))}
+        {button('Send…', isRunning, () => repairs.compose(machine, key))}
+        {button('Forget…', true, () => repairs.confirmForget(name))}
       </div>
       <div class="details" {...{ role: 'group', tabindex: 0, 'aria-label': 'Details' }}>
         <Problem {...instance} />
@@ -103,25 +127,46 @@ function DeadLetters(props: {
   readonly name: InstanceName;
   readonly count: number;
   readonly messages: readonly DeadLetter[];
+  readonly until?: number;
   readonly repairs: Repairs;
+  readonly isReady: boolean;
+  readonly isDeliverable: boolean;
 }): JSX.Element {
-  const { name, count, messages, repairs } = props;
+  const { name, count, messages, until, repairs, isReady, isDeliverable } = props;
+  const seen = { count, until: until! };
+  const isDisabled = !isReady || until === undefined;
   return (
     <Section title="Dead letters" note={countText(count)}>
       <p>
-        <button type="button" onClick={() => repairs.run('retry', { ...name, messages: true })}>
+        <ActionButton
+          disabled={isDisabled || !isDeliverable}
+          act={() => repairs.redeliver(name, seen)}
+        >
           Deliver again
-        </button>{' '}
-        <button type="button" onClick={() => repairs.confirmDiscard(name)}>
+        </ActionButton>{' '}
+        <ActionButton disabled={isDisabled} act={() => repairs.confirmDiscard(name, seen)}>
           Discard…
-        </button>
+        </ActionButton>
       </p>
+      {until === undefined && (
+        <p class="muted">
+          The leader runs an earlier release. Use the command line until it is upgraded.
+        </p>
+      )}
+      {!isDeliverable && <p class="muted">Only a running instance can take them.</p>}
+      {count > messages.length && (
+        <p class="muted">
+          These are the oldest {countText(messages.length)}. The buttons act on all{' '}
+          {countText(count)}.
+        </p>
+      )}
       <dl class="rows">
-        {messages.map(({ from, event, sinceMs, error }) => (
+        {messages.map(({ from, event: { type, ...fields }, sinceMs, error }) => (
           <>
-            <dt title={jsonText(event)}>{event.type}</dt>
+            <dt>{type}</dt>
             <dd>
               from {linkTo(from)}, since {timeText(sinceMs)}: {error}
+              {Object.keys(fields).length > 0 && <pre>{jsonText(fields, 0)}</pre>}
             </dd>
           </>
         ))}

@@ -6,6 +6,8 @@ import {
 } from '../../../../services/operations/admin/actorAdmin.js';
 
 export interface Selection extends ListOrder {
+  /** Lists the instances of all machines. `machine` then only belongs to `key`. */
+  readonly all?: true | undefined;
   readonly machine?: string | undefined;
   readonly state?: string | undefined;
   readonly condition?: InstanceCondition | undefined;
@@ -19,10 +21,11 @@ export interface Selection extends ListOrder {
 /** Returns undefined unless the address is that of the console. */
 export function selectionOf(hash: string): Selection | undefined {
   if (!/^#actors(?:\?|$)/u.test(hash)) return undefined;
-  const { machine, state, prefix, fields, key, condition, deadLetters, orderBy, order } =
+  const { all, machine, state, prefix, fields, key, condition, deadLetters, orderBy, order } =
     Object.fromEntries(new URLSearchParams(hash.slice('#actors'.length)));
   const known = instanceConditions.find((name) => name === condition);
   return {
+    all: all ? true : undefined,
     machine,
     state,
     prefix,
