@@ -52,6 +52,17 @@ describe('a job', () => {
     }
   });
 
+  it('decodes a file with an overlong line only once', async () => {
+    writeFileSync(
+      inFolder('long.gz'),
+      gzipSync(Buffer.alloc(2 ** 27 + 2 ** 20, 'a'), { level: 1 }),
+    );
+    const args = ['--app', 'lines.js', '--workers', '1', '--out', 'none', 'long.gz'];
+    const run = workplace.run('mapreduce', 'run', ...args);
+    expect(await run.ended).toBe(1);
+    expect(run.stderr).toContain(') failed: long.gz has a line of more than 134217728 bytes');
+  });
+
   it('reports the offset of invalid UTF-8', async () => {
     for (const app of ['wordCount', 'sort']) {
       const args = ['--app', app, '--attempts', '1', '--workers', '1', '--out', 'none'];

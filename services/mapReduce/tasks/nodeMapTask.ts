@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { errorMessageOf } from '../../../actors/raftError.js';
 import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import type { MapReduceApp } from '../job/app.js';
-import { type Assignment, RecordFailure } from '../job/assignment.js';
+import { type Assignment, PermanentFailure, RecordFailure } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
 import {
   fileOf,
@@ -183,7 +183,7 @@ async function mapInput(assignment: Assignment, context: MapContext): Promise<vo
     }
   } catch (error) {
     const { range } = context.record;
-    if (range === undefined) throw error;
+    if (range === undefined || (error instanceof PermanentFailure && !plan.isSkipping)) throw error;
     if (parts === undefined || plan.isSkipping) throw new RecordFailure(error, range);
     // The job's error message names only the task, so add the name and byte range of the file that
     // failed.

@@ -3,7 +3,7 @@
 import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import { withInputCheck } from '../input/nodeInputCheck.js';
 import type { Assignment, Perform } from '../job/assignment.js';
-import { RecordFailure } from '../job/assignment.js';
+import { PermanentFailure, RecordFailure } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
 import type { CrashNote } from './nodeCrashNote.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
@@ -49,6 +49,7 @@ function withErrorLocations(perform: Perform): Perform {
     try {
       await perform(assignment);
     } catch (error) {
+      if (error instanceof PermanentFailure) throw error;
       if (!(error instanceof RecordFailure)) throw addErrorLocation(error);
       throw new RecordFailure(addErrorLocation(error.cause), error.record);
     }
