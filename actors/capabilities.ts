@@ -139,6 +139,8 @@ export const capabilities = {
   contextFields: 10,
   /** A guard that returns a promise throws, and a new key has no control character. */
   refusedMistakes: 10,
+  /** Servers without TLS demand that their peers prove the secret of the Raft port. */
+  peerProofs: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -38,6 +38,7 @@ export interface ConnectOptions {
   /** Returns false for a message that the server has no memory for. */
   readonly admit: (message: Message) => boolean;
   readonly onStoreId: (id: ServerId, storeId: string) => void;
+  readonly onDemandsProof: (demandsProof: boolean) => void;
   readonly onRemoved: () => void;
   /** Called if the transport's `send` throws, or a link fails. */
   readonly onError: (error: unknown) => void;
@@ -77,6 +78,7 @@ export function connectTransport(options: ConnectOptions): readonly Unsubscribab
       if (notice.type === 'removed') options.onRemoved();
       else if (notice.type === 'toldTime') clusterTime.onPeerTime(notice.serverId, notice.wallMs);
       else if (notice.type === 'metStore') options.onStoreId(notice.serverId, notice.storeId);
+      else if (notice.type === 'demandsProof') options.onDemandsProof(notice.demandsProof);
     }),
   ];
 }

@@ -97,6 +97,7 @@ import { Snapshots } from './snapshots/snapshots.js';
 import type { Recovered } from './store/logStore.js';
 import { RequestClock } from './time/requestClock.js';
 import { jumpMinMs } from './time/steadyClock.js';
+import { proofRecordId } from './transport/proofPolicy.js';
 import type { VersionStatus } from './versionStatus.js';
 
 /** A new leader with more unapplied entries than this expects a long replay. */
@@ -710,6 +711,7 @@ export class ServerActor {
         store.remember(id, storeId);
         this.#members.recordStoreId(id, storeId);
       },
+      onDemandsProof: (demandsProof) => store.remember(proofRecordId, String(demandsProof)),
       onRemoved: () => this.#onRemovalNotice(),
       // The failure is deferred, so that the step that sent the message can finish.
       onError: (error) => this.#time.clock.defer(() => this.#fail(asError(error))),

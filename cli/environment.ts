@@ -12,7 +12,13 @@ const prefix = 'RAFTCHART_';
 /** The commands that read a variable for each option. Other commands read only a few. */
 const boundCommands = new Set(['serve', 'init']);
 /** The options that get a twin, such as `--password-file`. */
-const secretNames = new Set(['password', 'http-token', 'http-admin-token', 'source-password']);
+const secretNames = new Set([
+  'password',
+  'http-token',
+  'http-admin-token',
+  'source-password',
+  'previous-secret',
+]);
 
 const booleanValues = new Map([
   ...['1', 'true', 'yes', 'on'].map((text) => [text, true] as const),

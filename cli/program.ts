@@ -144,7 +144,11 @@ function addStart(raftchart: Command, actions: Actions): void {
     .addOption(maxMemoryOption())
     .addOption(clientMemoryOption())
     .addOption(holdLevelOption())
-    .addOption(passwordOption('password for Redis clients (AUTH)'))
+    .addOption(passwordOption('password of every port that has no credential of its own'))
+    .option(
+      '--client-token-file <file>',
+      'file with the secret of the Raft port; default: the password',
+    )
     .addOption(httpOption('the next servers use the next ports; default: off'))
     .addOption(logFormatOption('print log lines in this format instead of the table'))
     .addOption(logLevelOption());
@@ -232,7 +236,11 @@ function addServe(raftchart: Command, actions: Actions): void {
       listenAddressValue,
     )
     .addOption(redisClusterOption())
-    .addOption(passwordOption('password of the admin port, or for Redis clients (AUTH)'))
+    .addOption(passwordOption('password of every port that has no credential of its own'))
+    .option(
+      '--previous-secret <secret>',
+      'earlier password or client token, which the Raft port accepts while you replace it',
+    )
     .option(
       '--redis-without-password',
       'accept Redis clients from other machines without a password: they have full control',

@@ -17,10 +17,10 @@ x-server: &server
     nofile: 65536
 
 x-environment: &environment
-  RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to the password for clients}
-  # For the console and "raftchart actors". The store needs none.
+  RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to a long random password}
+  # Optional: a separate secret for repairs of replicated actors.
   RAFTCHART_HTTP_ADMIN_TOKEN: ${ADMIN_TOKEN:-}
-  # The Raft port is not published. Every container on this network has full control through it.
+  # The Raft port demands the password. It is not published, since its traffic is not encrypted.
   RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK: "true"
 
 services:

@@ -47,7 +47,7 @@ spec:
     matchLabels: { app.kubernetes.io/name: raftchart }
   policyTypes: [Ingress]
   ingress:
-    # Without TLS a Raft port gives full control, so few pods may reach these ports: the servers,
+    # The password gives full control through a Raft port, so few pods may reach it: the servers,
     - from:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: raftchart }
@@ -126,7 +126,7 @@ spec:
             - name: RAFTCHART_PASSWORD
               valueFrom:
                 secretKeyRef: { name: raftchart, key: password }
-            # For the console and "raftchart actors". The store needs none.
+            # Optional: a separate secret for repairs of replicated actors.
             - name: RAFTCHART_HTTP_ADMIN_TOKEN
               valueFrom:
                 secretKeyRef: { name: raftchart, key: admin-token, optional: true }

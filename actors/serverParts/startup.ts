@@ -11,6 +11,7 @@ import { asError, RaftError } from '../raftError.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import type { LogStore, Recovered } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';
+import { proofRecordId } from '../transport/proofPolicy.js';
 import type { Transport, TransportOptions } from '../transport/transport.js';
 
 export interface StartupOptions {
@@ -94,8 +95,8 @@ export class Startup {
 
   #transportOptions(recovered: Recovered, snapshot: Snapshot): TransportOptions {
     const { clusterId, id: serverId, members, clock } = this.#options;
-    const { knownStores, identity } = recovered;
-    const { storeId, skipped } = identity!;
+    const { [proofRecordId]: proofRecord, ...knownStores } = recovered.knownStores;
+    const { storeId, skipped, membersChanged } = recovered.identity!;
     for (const [id, knownStoreId] of Object.entries({ ...knownStores, [serverId]: storeId })) {
       members.recordStoreId(id, knownStoreId);
     }
@@ -109,6 +110,9 @@ export class Startup {
       founding: fingerprint,
       ...(skipped && { skipped }),
       knownStores,
+      demandsProof: proofRecord === 'true',
+      // A server that has joined learns the store ids from its log.
+      isNew: Object.keys(recovered.knownStores).length === 0 && membersChanged !== true,
       ...members.initialPeers(configuration),
       featureLevel: this.#options.featureLevel,
       wallMs: () => clock.wallMs(),

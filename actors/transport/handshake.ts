@@ -23,6 +23,7 @@ import {
   plainTextIdentity,
   validateServerIdentity,
 } from './peerIdentity.js';
+import { ProofPolicy } from './proofPolicy.js';
 import type { Newcomer, Transport, TransportNotice, TransportOptions } from './transport.js';
 
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
@@ -34,6 +35,7 @@ export const fixedHandshakeFields = {
 } as const;
 
 const addressRemedy = 'check the addresses of the servers';
+const secretRemedy = 'give all servers the same password or client token, and upgrade them';
 
 /** The steps of a handshake, as performed by the side that opens the connection (the dialer). */
 export interface DialerHandshake {
@@ -51,7 +53,7 @@ export interface DialerHandshake {
 export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
 /** Decides whether a client without a client certificate is admitted with this token. */
-export type ClientTokenCheck = (token: string, isLocal?: boolean) => boolean;
+export type ClientTokenCheck = (token: string) => boolean;
 
 /** Performs all handshakes of one server, incoming and outgoing. Records each peer's store id. */
 export class Handshake {
@@ -59,17 +61,34 @@ export class Handshake {
   readonly #options: TransportOptions;
   readonly #notify: (notify: TransportNotice) => void;
   readonly #isClientAllowed: ClientTokenCheck;
+  readonly #proofPolicy: ProofPolicy;
 
-  /** `notify` is called when a handshake reveals a store id, a time or this server's removal. */
+  /**
+   * `notify` is called when a handshake reveals a store id, a time or this server's removal.
+   * `hasSecret` says whether peers authenticate themselves by proving a shared secret.
+   */
   constructor(
     options: TransportOptions,
     notify: (notify: TransportNotice) => void,
     isClientAllowed: ClientTokenCheck = () => false,
+    hasSecret = false,
   ) {
     this.knownServers = new KnownServers(options);
     this.#options = options;
     this.#notify = notify;
     this.#isClientAllowed = isClientAllowed;
+    this.#proofPolicy = new ProofPolicy({
+      ...options,
+      hasSecret,
+      knownServers: this.knownServers,
+      onChange: (demandsProof) => notify({ type: 'demandsProof', demandsProof }),
+    });
+  }
+
+  /** Returns the cluster and the id under which this server answers a hello of this kind. */
+  identityFor(kind: ConnectionKind): Pick<Hello, 'clusterId' | 'receiverId'> {
+    const { clusterId, serverId } = this.#options;
+    return { clusterId, receiverId: kind === 'client' ? '' : serverId };
   }
 
   /** Returns the first handshake frame that this server sends when it connects to `receiverId`. */
@@ -99,6 +118,10 @@ export class Handshake {
   /** Validates `hello` from a peer with the given TLS identity, and returns the reply. */
   replyTo(hello: Hello, peerIdentity: PeerIdentity = plainTextIdentity): HandshakeReply {
     const isClient = hello.kind === 'client';
+    if (!isClient && !this.#proofPolicy.admits(peerIdentity.hasProof === true)) {
+      const reason = `${quoted(hello.serverId)} has not proved the secret; ${secretRemedy}`;
+      return { type: 'refused', reason };
+    }
     const rejection =
       this.#validateVersion(hello) ??
       (isClient ? undefined : this.#validateCluster(hello, peerIdentity));
@@ -112,7 +135,7 @@ export class Handshake {
     const isPeer = !isClient && !this.#isOwnProbe(hello);
     const reason = isPeer ? this.#validateServer(hello) : undefined;
     if (reason !== undefined) return { type: 'refused', reason };
-    if (isPeer) this.#recordPeer(hello.serverId, hello);
+    if (isPeer) this.#recordPeer(hello.serverId, hello, peerIdentity);
     if (hello.kind === 'raft' && hello.wallMs > 0)
       this.#notify({ type: 'toldTime', serverId: hello.serverId, wallMs: hello.wallMs });
     const { serverId, storeId } = this.#options;
@@ -136,9 +159,9 @@ export class Handshake {
       hello: () => this.hello(kind, receiverId),
       validatePeerIdentity: (peerIdentity) =>
         validateServerIdentity(peerIdentity, clusterId, receiverId),
-      validateReply: (reply) => {
+      validateReply: (reply, peerIdentity) => {
         if (reply.type === 'accepted') ({ featureLevel } = reply);
-        return this.validateReply(reply, receiverId);
+        return this.validateReply(reply, receiverId, peerIdentity);
       },
     };
   }
@@ -153,8 +176,8 @@ export class Handshake {
       // Omit this server's address. Otherwise the joining server would connect to this server
       // before becoming a member.
       hello: () => ({ ...this.hello('forward', receiverId), address: '' }),
-      validateReply: (reply) => {
-        const reason = validateResponder(reply, receiverId);
+      validateReply: (reply, peerIdentity) => {
+        const reason = this.#validateResponder(reply, receiverId, peerIdentity);
         if (reason !== undefined || reply.type === 'refused') return reason;
         const { storeId, featureLevel } = reply;
         onReply({ storeId, featureLevel });
@@ -164,15 +187,34 @@ export class Handshake {
   }
 
   /** Checks the reply and records its store id. Returns a rejection reason, if any. */
-  validateReply(reply: HandshakeReply, receiverId: ServerId): string | undefined {
-    if (reply.type === 'refused' && reply.cause === 'removed')
+  validateReply(
+    reply: HandshakeReply,
+    receiverId: ServerId,
+    peerIdentity: PeerIdentity = plainTextIdentity,
+  ): string | undefined {
+    const isRemoval = reply.type === 'refused' && reply.cause === 'removed';
+    if (isRemoval && this.#proofPolicy.admits(peerIdentity.hasProof === true))
       this.#notify({ type: 'removed', peer: receiverId });
-    const rejection = validateResponder(reply, receiverId);
+    const rejection = this.#validateResponder(reply, receiverId, peerIdentity);
     if (rejection !== undefined || reply.type === 'refused') return rejection;
     const peerInfo = this.knownServers.infoFromReply(receiverId, reply);
     const reason = this.knownServers.validatePeer(receiverId, peerInfo);
-    if (reason === undefined) this.#recordPeer(receiverId, peerInfo);
+    if (reason === undefined) this.#recordPeer(receiverId, peerInfo, peerIdentity);
     return reason;
+  }
+
+  /** Returns a rejection reason unless the reply is an acceptance from `receiverId`. */
+  #validateResponder(
+    reply: HandshakeReply,
+    receiverId: ServerId,
+    { hasProof = false }: PeerIdentity,
+  ): string | undefined {
+    const reason = validateAcceptance(reply);
+    if (reason !== undefined || reply.type === 'refused') return reason;
+    if (reply.serverId !== receiverId)
+      return `the server at its address is ${quoted(reply.serverId)}; ${addressRemedy}`;
+    if (this.#proofPolicy.admits(hasProof)) return undefined;
+    return `it has not proved the secret; ${secretRemedy}`;
   }
 
   #validateVersion(hello: Hello): string | undefined {
@@ -196,11 +238,13 @@ export class Handshake {
     if (
       !peerIdentity.isClient &&
       !isServer &&
-      !this.#isClientAllowed(hello.token, peerIdentity.isLocal)
+      !peerIdentity.hasProof &&
+      !this.#isClientAllowed(hello.token)
     ) {
       const reason =
-        hello.token === ''
-          ? 'a client needs a token, or a certificate of the client CA; it presented neither'
+        hello.token === '' && hello.nonce === undefined
+          ? 'a client needs a token, or a certificate of the client CA; it presented neither' +
+            (peerIdentity.names === undefined ? ' (by default, the token is the password)' : '')
           : 'the client token is wrong';
       return { type: 'refused', reason, cause: 'unauthenticated' };
     }
@@ -277,7 +321,8 @@ export class Handshake {
     );
   }
 
-  #recordPeer(serverId: ServerId, peerInfo: PeerInfo): void {
+  #recordPeer(serverId: ServerId, peerInfo: PeerInfo, { hasProof = false }: PeerIdentity): void {
+    this.#proofPolicy.recordPeer(serverId, hasProof, peerInfo.featureLevel);
     if (this.knownServers.recordPeer(serverId, peerInfo))
       this.#notify({ type: 'metStore', serverId, storeId: peerInfo.storeId });
   }
@@ -286,14 +331,6 @@ export class Handshake {
 function removalMessage(serverId: ServerId): string {
   const server = quoted(serverId);
   return `${server} was permanently removed from this cluster; to join again it needs another id`;
-}
-
-/** Checks that the reply is an acceptance from `receiverId`. Returns a rejection reason, if any. */
-function validateResponder(reply: HandshakeReply, receiverId: ServerId): string | undefined {
-  const reason = validateAcceptance(reply);
-  if (reason !== undefined || reply.type === 'refused' || reply.serverId === receiverId)
-    return reason;
-  return `the server at its address is ${quoted(reply.serverId)}; ${addressRemedy}`;
 }
 
 /** Returns an error message if the reply is a rejection or has an unsupported wire version. */

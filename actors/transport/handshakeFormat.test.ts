@@ -60,8 +60,9 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
 const helloBytes = (hello: Hello) => bytesOf((writer) => encodeHello(writer, hello));
 /** The address fields of a server whose membership has never changed. */
 const noAddress = { address: '', configurationIndex: 0 };
-/** The time, and the count of skipped entries after it. */
-const timeBytes = 8 + 1;
+const emptyNonceBytes = 4;
+/** The time, and the count of skipped entries and the nonce after it. */
+const timeBytes = 8 + 1 + emptyNonceBytes;
 const addressAndTimeBytes = ({ address }: Hello) =>
   bytesOf((writer) => writer.text(address)).length + 8 + timeBytes;
 const replyBytes = (reply: HandshakeReply) => bytesOf((writer) => encodeReply(writer, reply));
@@ -122,7 +123,8 @@ describe('the two frames of a handshake', () => {
         const founding = bytesOf((writer) => writer.text(hello.founding));
         const length = cut % encodedHello.length;
         const validLengths = [
-          encodedHello.length - 1,
+          encodedHello.length - emptyNonceBytes,
+          encodedHello.length - emptyNonceBytes - 1,
           encodedHello.length - timeBytes,
           lengthWithoutAddress,
           lengthWithoutAddress - founding.length,

@@ -1,5 +1,5 @@
 /**
- * Binary encoding of the two handshake frames, as specified in `docs/internals/wire.md`.
+ * Binary encoding of the handshake frames, as specified in `docs/internals/wire.md`.
  *
  * These frames negotiate the wire version, so their layout must stay compatible forever. Later
  * versions may only append fields, and readers ignore trailing bytes.
@@ -50,6 +50,8 @@ export interface Hello {
   readonly wallMs: number;
   /** The entries that the dialer has skipped. Absent if there are none. */
   readonly skips?: readonly AnnouncedSkip[];
+  /** A random text, with which the dialer asks for a challenge. Older releases ignore it. */
+  readonly nonce?: string;
 }
 
 export interface AnnouncedSkip {
@@ -84,7 +86,7 @@ export type HandshakeReply =
       readonly clusterId?: string;
     };
 
-/** Maximum body size of either handshake frame, in bytes. */
+/** Maximum body size of a handshake frame, in bytes. */
 export const handshakeBytesMax = 4096;
 
 /** Default timeout for completing the handshake, in ms. */
@@ -95,6 +97,7 @@ const magic = 0x54_46_41_52;
 
 const refusedCode = 0;
 const acceptedCode = 1;
+const challengeCode = 2;
 
 /** The code after the reason in a rejection is the index in this list plus one, or 0. */
 const refusalCauses = ['removed', 'unauthenticated', 'otherCluster'] as const;
@@ -123,6 +126,7 @@ export function encodeHello(writer: ByteWriter, hello: Hello): void {
     writer.u53(index);
     writer.u8(Number(bindsReceiver));
   }
+  writer.text(hello.nonce ?? '');
 }
 
 /** Decodes a hello. Throws a WireError for invalid input. */
@@ -152,6 +156,7 @@ export function decodeHello(body: Uint8Array): Hello {
         : { address: '', configurationIndex: 0 }),
       wallMs: reader.remaining > 0 ? reader.u53() : 0,
       ...readSkips(reader),
+      ...readNonce(reader),
     };
   });
 }
@@ -160,6 +165,11 @@ function readSkips(reader: ByteReader): Pick<Hello, 'skips'> {
   const length = reader.remaining > 0 ? reader.u8() : 0;
   const readSkip = () => ({ index: reader.u53(), bindsReceiver: reader.u8() === 1 });
   return length === 0 ? {} : { skips: Array.from({ length }, readSkip) };
+}
+
+function readNonce(reader: ByteReader): Pick<Hello, 'nonce'> {
+  const nonce = reader.remaining > 0 ? reader.text() : '';
+  return nonce === '' ? {} : { nonce };
 }
 
 export function encodeReply(writer: ByteWriter, reply: HandshakeReply): void {
@@ -201,6 +211,24 @@ export function decodeReply(body: Uint8Array): HandshakeReply {
       recoveryEpoch: reader.u53(),
       featureLevel: reader.u32(),
     };
+  });
+}
+
+/** Encodes a frame of a challenge: the listener's nonce, or the proofs of either side. */
+export function encodeChallenge(writer: ByteWriter, values: readonly string[]): void {
+  writer.u32(magic);
+  writer.u8(challengeCode);
+  writer.u8(values.length);
+  for (const value of values) writer.text(value);
+}
+
+/** Returns the values of a challenge's frame, or undefined for a reply. Throws a WireError. */
+export function decodeChallenge(body: Uint8Array): readonly string[] | undefined {
+  return withWireErrors(() => {
+    const reader = new ByteReader(body);
+    readMagic(reader);
+    if (reader.u8() !== challengeCode) return undefined;
+    return Array.from({ length: reader.u8() }, () => reader.text());
   });
 }
 

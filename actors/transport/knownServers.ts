@@ -72,6 +72,11 @@ export class KnownServers {
     return this.#membership.founding;
   }
 
+  /** Whether this server waits to be added, and so does not know the members. */
+  get isJoining(): boolean {
+    return this.#isJoining;
+  }
+
   /** The servers to dial, including this one. */
   get servers(): Iterable<ServerId> {
     return this.#addresses.keys();

@@ -10,11 +10,11 @@ export interface PeerIdentity {
   readonly certificateError: string | undefined;
   /** Whether the peer's certificate is valid as a client certificate. */
   readonly isClient: boolean;
-  /** Whether the peer is on this machine. */
-  readonly isLocal?: boolean;
+  /** Whether the peer has proved the shared secret, on a connection without TLS. */
+  readonly hasProof?: boolean;
 }
 
-/** The identity of a peer without TLS. The server id that it claims is trusted without proof. */
+/** The identity of a peer without TLS, unless it proves the shared secret. */
 export const plainTextIdentity: PeerIdentity = {
   names: undefined,
   certificateError: undefined,

@@ -28,9 +28,9 @@
  *   requests get *not done*.
  * - The transport never retries. Raft resends messages, and client sessions resend requests.
  *
- * Limits: a transport serves one Raft group. Without TLS, peers are trusted to be who they claim,
- * so plain TCP is restricted to loopback unless explicitly allowed. A TCP message has at most 16
- * MiB by default.
+ * Limits: a transport serves one Raft group. Without TLS, peers can prove a shared secret
+ * (`tcp/nodeChallenge.ts`, `proofPolicy.ts`), but their traffic is unprotected, so plain TCP is
+ * restricted to loopback unless explicitly allowed. A TCP message has at most 16 MiB by default.
  */
 
 import type { Observable, Unsubscribable } from 'rxjs';
@@ -65,6 +65,10 @@ export interface TransportOptions {
    * cluster, and replies to the address that the other server announces in the handshake.
    */
   readonly isNewcomer?: boolean | undefined;
+  /** What the latest notice `demandsProof` has said, also before a restart. Default: false. */
+  readonly demandsProof?: boolean | undefined;
+  /** Whether this server has never met a peer. Default: false. */
+  readonly isNew?: boolean | undefined;
   /** Whether the server listens at its own address in `servers`. If so, that list is current. */
   readonly listensAtOwnAddress?: boolean | undefined;
 }
@@ -104,6 +108,8 @@ export interface Newcomer {
 export type TransportNotice =
   /** The first handshake with a peer is complete. The server should persist its store id. */
   | { readonly type: 'metStore'; readonly serverId: ServerId; readonly storeId: string }
+  /** Whether peers must prove the shared secret from now on. The server should persist that. */
+  | { readonly type: 'demandsProof'; readonly demandsProof: boolean }
   /** A connection was rejected or failed. `reason` is one line, and includes any remedy. */
   | { readonly type: 'refused'; readonly peer: string; readonly reason: string }
   /** A peer sent its wall time, in ms since 1970. */

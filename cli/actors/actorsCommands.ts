@@ -122,10 +122,10 @@ function addAdminOptions(command: Command): Command {
     .env('RAFTCHART_HTTP')
     .argParser(urlValue)
     .default(urlValue(defaultActorsHttp), defaultActorsHttp);
-  const token = 'default: RAFTCHART_HTTP_ADMIN_TOKEN, or else RAFTCHART_HTTP_TOKEN';
+  const token = 'default: RAFTCHART_HTTP_ADMIN_TOKEN, RAFTCHART_HTTP_TOKEN or RAFTCHART_PASSWORD';
   return command
     .addOption(http)
-    .option('--token <token>', `the server's --http-token or --http-admin-token; ${token}`)
+    .option('--token <token>', `a token or the password of the server; ${token}`)
     .option('--json', 'print one JSON document');
 }
 

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
 import { stateText, withAdmin } from './adminClient.js';
 
@@ -9,10 +9,14 @@ it('prints the innermost active states as dotted paths', () => {
   expect(stateText({ paying: { card: 'typing' }, log: {} })).toBe('paying.card.typing, log');
 });
 
-it('rejects a malformed token without printing it', async () => {
-  await expect(withAdmin({ http, token: 'secret\n' }, async () => 1)).rejects.toThrow(
-    /^a token has only letters, digits and any of \. _ ~ -$/u,
-  );
+it('sends the password from the environment, whichever characters it has', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs().unstubAllGlobals());
+  const fetch = vi.fn(async (_url: string, _init: RequestInit) => new Response('{}'));
+  vi.stubGlobal('fetch', fetch).stubEnv('RAFTCHART_PASSWORD', '10 €\n%');
+  await withAdmin({ http }, (admin) => admin.list({ machine: 'order' }));
+  expect(fetch.mock.lastCall![1].headers).toMatchObject({
+    authorization: 'Bearer 10%20%E2%82%AC%0A%25',
+  });
 });
 
 it.each([

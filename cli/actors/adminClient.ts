@@ -28,8 +28,12 @@ const requestTimeoutMs = 120_000;
 
 function tokenFromEnvironment(): string | undefined {
   try {
-    const token = secretOfVariable('RAFTCHART_HTTP_ADMIN_TOKEN');
-    return token || secretOfVariable('RAFTCHART_HTTP_TOKEN') || undefined;
+    return (
+      secretOfVariable('RAFTCHART_HTTP_ADMIN_TOKEN') ||
+      secretOfVariable('RAFTCHART_HTTP_TOKEN') ||
+      secretOfVariable('RAFTCHART_PASSWORD') ||
+      undefined
+    );
   } catch (error) {
     throw badInput(`the token cannot be read: ${(error as Error).message}`, error);
   }
@@ -41,9 +45,6 @@ export async function withAdmin<T>(
   use: (admin: ActorAdmin) => Promise<T>,
 ): Promise<T> {
   const secret = token || tokenFromEnvironment();
-  // Check it here, because the error of `fetch` would print the token.
-  if (secret && !/^[\w.~-]+$/u.test(secret))
-    throw badInput('a token has only letters, digits and any of . _ ~ -');
   const post: PostJson = async (url, init) => {
     try {
       const signal = AbortSignal.timeout(requestTimeoutMs);

@@ -25,6 +25,8 @@ afterEach(async () => {
   await workspace.remove();
 });
 
+const openRedisPort = '--redis-without-password';
+
 function write(name: string, text: string): void {
   writeFileSync(path.join(workspace.folder, name), text);
 }
@@ -34,7 +36,7 @@ function tlsArgsFor(id: string, name = id): string[] {
   const { cert, key } = serverCa.issue({ uris: [`raftchart://main/${name}`] });
   write(`${id}.pem`, cert);
   write(`${id}.key`, key);
-  return ['--tls-ca=ca.pem', `--tls-cert=${id}.pem`, `--tls-key=${id}.key`];
+  return ['--tls-ca=ca.pem', `--tls-cert=${id}.pem`, `--tls-key=${id}.key`, openRedisPort];
 }
 
 async function expectError(run: ReturnType<ServeCluster['serve']>): Promise<string> {
@@ -73,7 +75,13 @@ describe('raftchart serve with TLS', () => {
     const [s1, s2] = cluster.servers;
     const wrongCertificate = cluster.serve(s1!, ...tlsArgsFor('s1', 's2'));
     expect(await expectError(wrongCertificate)).toContain('.pem is not for raftchart://');
-    const missing = cluster.serve(s2!, '--tls-ca=none.pem', '--tls-cert=a', '--tls-key=b');
+    const missing = cluster.serve(
+      s2!,
+      '--tls-ca=none.pem',
+      '--tls-cert=a',
+      '--tls-key=b',
+      openRedisPort,
+    );
     expect(await expectError(missing)).toContain('none.pem');
     const noToken = cluster.serve(s2!, ...tlsArgsFor('s2'), '--client-token-file=nowhere');
     expect(await expectError(noToken)).toContain('the client token cannot be read');

@@ -77,9 +77,10 @@ class DevLoop {
   }
 
   #load(): void {
-    const { data, port } = this.#options;
+    const { data, port, origin: origins = [] } = this.#options;
     this.#discardLoading();
-    const args = ['dev', '--supervised', `--data=${data}`, `--port=${port}`, '--', this.#file];
+    const flags = [`--data=${data}`, `--port=${port}`, ...origins.map((it) => `--origin=${it}`)];
+    const args = ['dev', '--supervised', ...flags, '--', this.#file];
     const child = fork(compiledMainPath, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     this.#loading = child;
     child.on('message', (report: DevReport) => this.#onReport(child, report));

@@ -17,6 +17,11 @@ export function addDev(raftchart: Command, actions: Actions): void {
       portValue,
       7300,
     )
+    .option(
+      '--origin <origin>',
+      'let the pages of this origin use the web handler, such as http://localhost:5173; repeatable',
+      (origin: string, earlier: readonly string[] = []) => [...earlier, origin],
+    )
     .option('--reset', 'delete all instances first')
     .addOption(new Option('--supervised').hideHelp())
     .action((module: string, options: DevOptions) =>

@@ -16,6 +16,7 @@ import { loadMachinesModule, type MachinesModule } from './machinesModule.js';
 export interface DevOptions {
   readonly data: string;
   readonly port: number;
+  readonly origin?: readonly string[];
   readonly reset?: boolean;
   /** Whether this is the process that runs the module, and takes its orders over IPC. */
   readonly supervised?: boolean;
@@ -67,7 +68,7 @@ function report(message: DevReport): void {
 
 async function serve(
   { machines, access }: MachinesModule,
-  { data: folder, port }: DevOptions,
+  { data: folder, port, origin: origins }: DevOptions,
   order: DevOrder,
   running: DevServer | undefined,
 ): Promise<DevServer | undefined> {
@@ -75,7 +76,7 @@ async function serve(
     await running?.stop();
     if (order === 'reset') await resetFolder(folder);
     const onUnfit = order === 'forget' ? 'forget' : 'reject';
-    const server = await devServer(machines, { folder, port, access, onUnfit });
+    const server = await devServer(machines, { folder, port, access, origins, onUnfit });
     const { total } = await machines.count(server);
     report({ type: 'serving', url: server.url!, instanceCount: total });
     return server;

@@ -24,6 +24,7 @@ import { StopSignals } from '../terminal/stopSignals.js';
 export interface WorkerFlags extends ProtectionOptions {
   readonly servers: string;
   readonly cluster?: string;
+  readonly password?: string;
   readonly concurrency?: number;
   readonly leaseMs?: number;
   readonly drainMs: number;
@@ -61,7 +62,8 @@ async function work(file: string, flags: WorkerFlags, http: HttpPort): Promise<v
 /** A worker may start before its cluster, so only a refusal ends the attempts. */
 async function connectWhenUp(flags: WorkerFlags): Promise<MachinesClient> {
   const { servers, cluster, plainTextBeyondLoopback } = flags;
-  const [paths, token] = [tlsPathsOf(flags), readTokenFile(flags.clientTokenFile)];
+  const paths = tlsPathsOf(flags);
+  const token = readTokenFile(flags.clientTokenFile) ?? (paths ? undefined : flags.password);
   const options = { cluster, plainTextBeyondLoopback, token, tls: paths && tlsFiles(paths) };
   for (;;) {
     try {

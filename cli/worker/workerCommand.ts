@@ -1,6 +1,6 @@
 /** Defines `raftchart worker`. */
 
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Actions } from '../actions.js';
 import { addClientProtection, assertClientTls } from '../cluster/config/securityOptions.js';
 import { countValue, drainMsValue, listenAddressValue } from '../optionValues.js';
@@ -37,6 +37,9 @@ export function addWorker(raftchart: Command, actions: Actions): void {
       '--http <address>',
       'address for /metrics, /live and /ready; default: none',
       listenAddressValue,
+    )
+    .addOption(
+      new Option('--password <password>', 'password of the servers').env('RAFTCHART_PASSWORD'),
     );
   addClientProtection(worker).action((module: string, options: WorkerFlags, command: Command) => {
     assertClientTls(options, command);

@@ -12,11 +12,11 @@ x-server: &server
   <<: *process
   command: serve --machines machines.ts --wait-for-init
   environment: &environment
-    # The second group listens on 7111. The Raft ports are not published, but every container on
-    # this network has full control through them.
+    # The second group listens on 7111. The Raft ports demand the password, but their traffic is
+    # not encrypted, so they are not published.
     RAFTCHART_LISTEN: 0.0.0.0:7101
     RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK: "true"
-    # For backups and changes of the members. Workers and the API tier send the password as a token.
+    # For backups and changes of the members. Workers and the API tier need the password too.
     RAFTCHART_ADMIN: 0.0.0.0:7001
     RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to a long random password}
     # For probes, metrics, the console and "raftchart actors". Only the admin token allows repairs.

@@ -34,6 +34,8 @@ const servers = [0, 1, 2].map((n) => ({
 }));
 const env = {
   ...process.env,
+  // The servers and the worker read this variable themselves.
+  TOKEN: process.env.RAFTCHART_PASSWORD,
   SERVERS: servers.map(({ id, raft }) => `${id}=${raft}`).join(),
   WEB_URLS: servers.map(({ web }) => `http://${web}`).join(),
   APP_ORIGIN: `http://${at(0)}`,

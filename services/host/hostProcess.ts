@@ -367,6 +367,7 @@ export class HostProcess implements KvServer, HasMonitoredSource {
         this.#commandTimer ??= instrumentPort(this.#port, this.#clock);
         return this.#commandTimer;
       },
+      password: () => this.#options.password,
       phase: () => phases[this.#state],
       isAwaitingShards: (name) => this.#isAwaitingShards(name),
       keyValue: () => this.#observe(),

@@ -15,18 +15,16 @@ export function nodePlatform(
   options: KvServerOptions,
   clientsName?: HostPlatform['clientsName'],
 ): HostPlatform {
-  const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
+  const { tls, clientToken, password, previousSecret, plainTextBeyondLoopback = false } = options;
   const redisPlatform = nodeRedisPlatform(clientsName);
   const { clock } = redisPlatform;
-  // If a Redis password is set, remote clients of the Raft port must present that password too.
-  // Otherwise the Raft port would expose the data without a password.
-  const security = { tls, clientToken, remoteClientToken: password, plainTextBeyondLoopback };
-  const token = clientToken ?? (tls === undefined ? password : undefined);
-  const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };
+  // The password closes the Raft port too, unless that has a credential of its own.
+  const token = clientToken ?? (tls === undefined && password ? password : undefined);
+  const security = { tls, previousSecret, plainTextBeyondLoopback };
   return {
     ...redisPlatform,
     createServer(serverOptions, { listen, folder }, warn) {
-      const transport = tcpTransport({ listen, ...security });
+      const transport = tcpTransport({ listen, ...security, clientToken: token });
       const store = walStore({ disk: nodeDisk(folder, warn) });
       const random = systemRandom();
       const { protocolTrace } = options;
@@ -41,7 +39,7 @@ export function nodePlatform(
       return { actor, transport };
     },
     connect(target, onRejected) {
-      const port = tcpClientPort({ ...target, ...credentials, plainTextBeyondLoopback });
+      const port = tcpClientPort({ ...target, ...security, token });
       port.notices$.subscribe((notice) => {
         if (notice.type === 'refused') onRejected(notice.peer, notice.reason);
       });

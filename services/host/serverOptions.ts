@@ -26,8 +26,8 @@ export interface HostOptions {
   /** This server's id, the same in each of its groups. */
   readonly id: ServerId;
   /**
-   * The password of the admin port or Redis port. If neither `tls` nor `clientToken` is set,
-   * native clients on other machines also use this password as their token. Default: none.
+   * The secret of every port that has no credential of its own: the admin port or Redis port, the
+   * console, and the Raft port, where native clients pass it as their `token`. Default: none.
    */
   readonly password?: string;
   /**
@@ -42,8 +42,13 @@ export interface HostOptions {
    * which case connections are unencrypted and limited to this machine.
    */
   readonly tls?: TlsSource | undefined;
-  /** The token that native clients without a certificate must present. Default: none. */
+  /**
+   * The secret of the Raft port, for native clients without a certificate and for servers without
+   * `tls`. Default: `password`, unless `tls` is set.
+   */
   readonly clientToken?: string | undefined;
+  /** The Raft port's earlier secret, which it accepts while you replace it. Default: none. */
+  readonly previousSecret?: string | undefined;
   /** Allows connections to other machines without `tls`. Default false. */
   readonly plainTextBeyondLoopback?: boolean | undefined;
   /**

@@ -167,7 +167,7 @@ scenario('ClientsRejected CertificateExpiring', async (site) => {
     writeFileSync(path.join(folder, name), text);
     return `--tls-${name}=${path.join(folder, name)}`;
   });
-  const [server] = await site.startGroup(1, ...withMachines, ...flags);
+  const [server] = await site.startGroup(1, ...withMachines, ...flags, '--admin-without-password');
   await site.provoke('ClientsRejected', () => fetch(`http://${server.raft}`).catch(ignore));
   const expiryMs = Date.parse(new X509Certificate(cert).validTo);
   site.nowMs = expiryMs - 15 * 86_400_000;

@@ -1,6 +1,8 @@
 /** The native client (`../clusterClient.ts`) on TCP or TLS. */
 
+import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { supports } from '../../capabilities.js';
 import { systemClock } from '../../time/clock.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
@@ -9,10 +11,10 @@ import { ClusterClient } from '../clusterClient.js';
 import { ClientHandshake, type LastingFailure } from '../handshake.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { formatAddress } from '../serverAddresses.js';
-import { dial } from './nodeTcpDial.js';
+import { dial, plainSocketTo } from './nodeTcpDial.js';
 import { type StreamLimits, TcpForwardStream } from './nodeTcpForwardStream.js';
 import { watchesMaxDefault } from './nodeTcpOptions.js';
-import { validatePlainText, validateToken } from './nodeTcpSecurity.js';
+import { challengeSecretsOf, validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials, type TlsSource } from './nodeTls.js';
 
 /** Options of the native client. Sizes are in bytes, times in ms. */
@@ -23,8 +25,10 @@ export interface TcpClientOptions {
   readonly cluster: string;
   /** TLS settings: the servers' CA, and a client certificate unless `token` is used. */
   readonly tls?: TlsSource;
-  /** The secret that the servers are configured with as `clientToken`. */
+  /** The servers' `clientToken`. If they have neither that nor TLS, their password. */
   readonly token?: string;
+  /** A second token to prove without `tls`, while the servers' secret is being replaced. */
+  readonly previousSecret?: string | undefined;
   /** Allows unencrypted connections to other machines when `tls` is not set. */
   readonly plainTextBeyondLoopback?: boolean;
   /** Timeout for connecting and completing the handshake. Default: 5,000. */
@@ -69,6 +73,9 @@ export class TcpClient extends ClusterClient {
   readonly #createHandshake: () => ClientHandshake;
   readonly #limits: StreamLimits;
   readonly #unverifiedAddressLimits: StreamLimits;
+  readonly #secrets: readonly string[];
+  /** The servers that cannot be downgraded, and so never get the token in plain text. */
+  readonly #upgradedAddresses = new Set<string>();
   #socketCount = 0;
   #closeCallbacks: (() => void)[] = [];
 
@@ -90,6 +97,7 @@ export class TcpClient extends ClusterClient {
     });
     this.#limits = limits;
     const { tls, cluster, token = '' } = options;
+    this.#secrets = challengeSecretsOf({ ...options, clientToken: options.token });
     const onTlsError = (reason: string) => this.errorReporter.add('tls', reason);
     this.#credentials = tls === undefined ? undefined : new TlsCredentials(tls, onTlsError);
     this.#createHandshake = () => new ClientHandshake(cluster, token);
@@ -109,20 +117,31 @@ export class TcpClient extends ClusterClient {
     isUnverified: boolean,
   ): ClientStream {
     const outgoing = dial(address, this.#credentials, this.#limits.messageBytesMax);
-    this.#socketCount++;
-    outgoing.socket.once('close', () => this.#onSocketClosed());
+    this.#track(outgoing.socket);
+    const addressText = formatAddress(address);
+    const redial = this.#upgradedAddresses.has(addressText)
+      ? undefined
+      : () => outgoing.connection.replaceSocket(this.#track(plainSocketTo(address)));
     const limits = isUnverified ? this.#unverifiedAddressLimits : this.#limits;
     const handshake = this.#createHandshake();
-    return new TcpForwardStream(outgoing, handshake, limits, 0, {
+    const secrets = this.#secrets;
+    return new TcpForwardStream({ ...outgoing, secrets, redial }, handshake, limits, 0, {
       ...listener,
       onEnd: (reason) => {
+        if (supports(handshake.featureLevel, 'peerProofs') && !outgoing.connection.lacksProof)
+          this.#upgradedAddresses.add(addressText);
         // The failure of a witness, which has no listener, is no failure of the client.
         if (listener.onEnd === undefined) return;
         listener.onEnd(reason);
         if (handshake.lastingFailure !== undefined || hasCertificateError(outgoing.socket))
-          this.onLastingFailure(formatAddress(address), handshake.lastingFailure ?? {});
+          this.onLastingFailure(addressText, handshake.lastingFailure ?? {});
       },
     });
+  }
+
+  #track(socket: Socket): Socket {
+    this.#socketCount++;
+    return socket.once('close', () => this.#onSocketClosed());
   }
 
   #onSocketClosed(): void {

@@ -21,6 +21,7 @@ const knownTcpClientOptions: KnownOptions<TcpClientOptions> = {
   cluster: true,
   tls: true,
   token: true,
+  previousSecret: true,
   plainTextBeyondLoopback: true,
   handshakeMs: true,
   reconnectMinMs: true,

@@ -48,7 +48,9 @@ export class TcpConnection {
   peer: ServerId | undefined;
   /** Set by the listener, which counts the second connections of clients separately. */
   onWitnessPoll: (() => void) | undefined;
-  readonly #socket: Socket;
+  /** Whether the handshake has admitted a peer that did not prove a shared secret. */
+  lacksProof = false;
+  #socket: Socket;
   readonly #messageBytesMax: number;
   readonly #reader = new FrameReader(handshakeBytesMax);
   readonly #queue = new FrameQueue();
@@ -69,6 +71,17 @@ export class TcpConnection {
   constructor(socket: Socket, messageBytesMax: number) {
     this.#socket = socket;
     this.#messageBytesMax = messageBytesMax;
+    this.#listenTo(socket);
+  }
+
+  /** Starts over on another socket after a refused handshake, and keeps the buffered frames. */
+  replaceSocket(socket: Socket): void {
+    this.#socket.destroy();
+    this.#socket = socket;
+    this.#listenTo(socket);
+  }
+
+  #listenTo(socket: Socket): void {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, keepAliveMs);
     socket.on('data', (chunk) => this.#onData(chunk));
@@ -76,7 +89,9 @@ export class TcpConnection {
     socket.on('error', (error: NodeJS.ErrnoException) => {
       this.#lastError = describeSocketError(error);
     });
-    socket.on('close', () => this.#end(this.#lastError ?? 'closed by the other side', false));
+    socket.on('close', () => {
+      if (socket === this.#socket) this.#end(this.#lastError ?? 'closed by the other side', false);
+    });
   }
 
   /** The peer's IP address. */

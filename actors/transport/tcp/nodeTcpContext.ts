@@ -16,6 +16,8 @@ export interface TcpContextOptions {
   readonly errorReporter: PeerErrorReporter;
   /** The TLS certificates; undefined if TLS is not used. */
   readonly credentials: TlsCredentials | undefined;
+  /** The secrets that handshakes prove; empty with TLS. */
+  readonly secrets: readonly string[];
 }
 
 /** The shared state and the sockets of a transport, created each time that it is opened. */
@@ -24,6 +26,7 @@ export class TcpContext implements TcpContextOptions {
   readonly handshake: Handshake;
   readonly errorReporter: PeerErrorReporter;
   readonly credentials: TlsCredentials | undefined;
+  readonly secrets: readonly string[];
   /** Memory budget for the partially received requests of all clients. */
   readonly partialRequestBudget: MemoryBudget;
   readonly #sockets = new Map<Socket, TcpConnection | undefined>();
@@ -34,6 +37,7 @@ export class TcpContext implements TcpContextOptions {
     this.handshake = options.handshake;
     this.errorReporter = options.errorReporter;
     this.credentials = options.credentials;
+    this.secrets = options.secrets;
     this.partialRequestBudget = new MemoryBudget(options.limits.client.unfinishedBytesMax);
   }
 
@@ -42,7 +46,7 @@ export class TcpContext implements TcpContextOptions {
     const outgoing = dial(address, this.credentials, this.limits.messageBytesMax);
     outgoing.connection.peer = peer;
     this.trackSocket(outgoing.socket, outgoing.connection);
-    return outgoing;
+    return { ...outgoing, secrets: this.secrets };
   }
 
   /** Tracks a socket, and its connection if it has one, until the socket closes. */
@@ -62,6 +66,12 @@ export class TcpContext implements TcpContextOptions {
   disconnect(peer: ServerId): void {
     for (const connection of this.#sockets.values())
       if (connection?.peer === peer) connection.close('it does not belong to the cluster');
+  }
+
+  disconnectPeersWithoutProof(): void {
+    for (const connection of this.#sockets.values())
+      if (connection?.peer !== undefined && connection.lacksProof)
+        connection.close('it has not proved the secret');
   }
 
   /** Closes all connections, and calls back once the last socket is closed. */

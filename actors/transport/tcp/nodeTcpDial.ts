@@ -13,6 +13,14 @@ export interface OutgoingConnection {
   readonly connection: TcpConnection;
   /** Calls back once the peer's identity is known. Never calls back if the TLS handshake fails. */
   readonly whenIdentified: (onIdentified: (peerIdentity: PeerIdentity) => void) => void;
+  /** The secrets that the handshake proves in a challenge. Default: none. */
+  readonly secrets?: readonly string[];
+  /** Connects again, to send a client's token to a release that knows no challenge. */
+  readonly redial?: (() => void) | undefined;
+}
+
+export function plainSocketTo({ host, port }: Address): Socket {
+  return connect({ host, port, lookup });
 }
 
 /** Dials `address`, with TLS if `credentials` are given. */
@@ -22,7 +30,7 @@ export function dial(
   messageBytesMax: number,
 ): OutgoingConnection {
   if (credentials === undefined) {
-    const socket = connect({ host, port, lookup });
+    const socket = plainSocketTo({ host, port });
     const connection = new TcpConnection(socket, messageBytesMax);
     // The socket buffers writes until it is connected.
     return {

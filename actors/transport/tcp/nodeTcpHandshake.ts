@@ -1,16 +1,20 @@
-/** Runs the handshake over a TCP connection: one frame in each direction, within a timeout. */
+/** Runs the handshake over a TCP connection: a hello, perhaps a challenge, and a reply. */
 import type { ServerId } from '../../../machines/state/entry.js';
 import type { Address } from '../address.js';
 import type { DialerHandshake, ProbeCallback } from '../handshake.js';
 import {
+  decodeChallenge,
   decodeHello,
   decodeReply,
+  encodeChallenge,
   encodeHello,
   encodeReply,
+  type HandshakeReply,
   type Hello,
 } from '../handshakeFormat.js';
 import type { PeerIdentity } from '../peerIdentity.js';
 import type { Newcomer } from '../transport.js';
+import { Challenge, createNonce } from './nodeChallenge.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
@@ -20,11 +24,12 @@ import type { OutgoingConnection } from './nodeTcpDial.js';
  * accepted, otherwise with the reason for the failure. The timeout includes the time to connect.
  */
 export function runDialerHandshake(
-  { connection, whenIdentified }: OutgoingConnection,
+  outgoing: OutgoingConnection,
   handshake: DialerHandshake,
   handshakeMs: number,
   done: (rejection: string | undefined, isRefusedByPeer?: boolean) => void,
 ): void {
+  const { connection, whenIdentified } = outgoing;
   let isRefusedByPeer = false;
   const timer = startHandshakeTimeout(connection, handshakeMs);
   const onEnd = (reason: string) => {
@@ -38,20 +43,57 @@ export function runDialerHandshake(
   whenIdentified((peerIdentity) => {
     const identityError = handshake.validatePeerIdentity(peerIdentity);
     if (identityError !== undefined) return connection.close(identityError);
-    connection.handler = {
-      onMessage(body) {
-        const reply = decodeReply(body);
-        const rejection = handshake.validateReply(reply, peerIdentity);
-        isRefusedByPeer = reply.type === 'refused';
-        if (rejection !== undefined) return connection.close(rejection);
-        clearTimeout(timer);
-        connection.completeHandshake();
-        done(undefined);
-      },
-      onEnd,
+    const onReply = (reply: HandshakeReply, hasProof: boolean): void => {
+      const rejection = handshake.validateReply(reply, { ...peerIdentity, hasProof });
+      isRefusedByPeer = reply.type === 'refused';
+      if (rejection !== undefined) return connection.close(rejection);
+      clearTimeout(timer);
+      connection.lacksProof = !hasProof;
+      connection.completeHandshake();
+      done(undefined);
     };
-    connection.writeNow((writer) => encodeHello(writer, handshake.hello()));
+    sendHello(outgoing, handshake.hello(), onReply);
   });
+}
+
+/** Sends the hello, answers the listener's challenge if there is one, and passes the reply on. */
+function sendHello(
+  { connection, secrets = [], redial }: OutgoingConnection,
+  plainHello: Hello,
+  onReply: (reply: HandshakeReply, hasProof: boolean) => void,
+): void {
+  const awaitReply = (hasProof: boolean): void =>
+    awaitFrame(connection, (body) => onReply(decodeReply(body), hasProof));
+  const sendPlainHello = (): void => {
+    awaitReply(false);
+    connection.writeNow((writer) => encodeHello(writer, plainHello));
+  };
+  if (secrets.length === 0) return sendPlainHello();
+  const hello = { ...plainHello, token: '', nonce: createNonce() };
+  awaitFrame(connection, (body) => {
+    const [nonce] = decodeChallenge(body) ?? [];
+    if (nonce === undefined) {
+      const reply = decodeReply(body);
+      if (redial === undefined || !asksForToken(reply)) return onReply(reply, false);
+      redial();
+      return sendPlainHello();
+    }
+    const challenge = new Challenge(secrets, hello, nonce);
+    awaitFrame(connection, (proofs) =>
+      awaitReply(challenge.isListenerProved(decodeChallenge(proofs) ?? [], hello)),
+    );
+    connection.writeNow((writer) => encodeChallenge(writer, challenge.dialerProofs()));
+  });
+  connection.writeNow((writer) => encodeHello(writer, hello));
+}
+
+/** Releases before 0.6.0 send no cause, so the text decides. */
+function asksForToken(reply: HandshakeReply): boolean {
+  return reply.type === 'refused' && reply.reason.startsWith('a client needs a token');
+}
+
+function awaitFrame(connection: TcpConnection, onMessage: (body: Uint8Array) => void): void {
+  connection.handler = { ...connection.handler, onMessage };
 }
 
 /**
@@ -66,26 +108,40 @@ export function runListenerHandshake(
   checkCapacity: (hello: Hello) => string | undefined,
   done: (hello: Hello | undefined, rejection: string | undefined) => void,
 ): void {
-  const { handshake, limits, partialRequestBudget } = context;
+  const { handshake, limits, partialRequestBudget, secrets } = context;
   const timer = startHandshakeTimeout(connection, limits.handshakeMs);
+  const replyTo = (hello: Hello, hasProof: boolean): void => {
+    const capacityError = checkCapacity(hello);
+    const reply =
+      capacityError === undefined
+        ? handshake.replyTo(hello, { ...peerIdentity, hasProof })
+        : ({ type: 'refused', reason: capacityError } as const);
+    if (reply.type === 'refused') {
+      // Let the peer read the reason and disconnect, until the handshake timeout expires.
+      connection.handler = { onMessage: () => {}, onEnd: () => clearTimeout(timer) };
+      connection.endWith((writer) => encodeReply(writer, reply));
+      return done(hello, reply.reason);
+    }
+    clearTimeout(timer);
+    connection.lacksProof = !hasProof;
+    connection.writeNow((writer) => encodeReply(writer, reply));
+    connection.completeHandshake(hello.kind === 'client' ? partialRequestBudget : undefined);
+    done(hello, undefined);
+  };
   connection.handler = {
     onMessage(body) {
       const hello = decodeHello(body);
-      const capacityError = checkCapacity(hello);
-      const reply =
-        capacityError === undefined
-          ? handshake.replyTo(hello, peerIdentity)
-          : ({ type: 'refused', reason: capacityError } as const);
-      if (reply.type === 'refused') {
-        // Let the peer read the reason and disconnect, until the handshake timeout expires.
-        connection.handler = { onMessage: () => {}, onEnd: () => clearTimeout(timer) };
-        connection.endWith((writer) => encodeReply(writer, reply));
-        return done(hello, reply.reason);
-      }
-      clearTimeout(timer);
-      connection.writeNow((writer) => encodeReply(writer, reply));
-      connection.completeHandshake(hello.kind === 'client' ? partialRequestBudget : undefined);
-      done(hello, undefined);
+      if (hello.nonce === undefined || secrets.length === 0) return replyTo(hello, false);
+      const nonce = createNonce();
+      awaitFrame(connection, (frame) => {
+        const proofs = new Challenge(secrets, hello, nonce).listenerProofs(
+          decodeChallenge(frame) ?? [],
+          handshake.identityFor(hello.kind),
+        );
+        connection.writeNow((writer) => encodeChallenge(writer, proofs));
+        replyTo(hello, proofs.length > 0);
+      });
+      connection.writeNow((writer) => encodeChallenge(writer, [nonce]));
     },
     onEnd(reason) {
       clearTimeout(timer);

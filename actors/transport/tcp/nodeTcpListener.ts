@@ -25,6 +25,10 @@ export type ConnectionAcceptors = Readonly<
   Record<ConnectionKind, (connection: TcpConnection, from: ServerId) => void>
 >;
 
+const admittedWithoutProof =
+  'it has not proved the secret; until all servers do, any host that reaches this port can act ' +
+  'as a server';
+
 /** Accepts connections, and passes on those whose handshake succeeds. */
 export class TcpListener {
   /** How many connections failed their handshake, or exceeded a limit. */
@@ -105,11 +109,7 @@ export class TcpListener {
   #createPlainServer(): Server {
     return createServer((socket) => {
       this.#unauthenticatedSockets.add(socket);
-      const host = (socket.remoteAddress ?? '').replace(/^::ffff:/u, '');
-      this.#startHandshake(socket, {
-        ...plainTextIdentity,
-        isLocal: isLoopback({ host, port: 0 }),
-      });
+      this.#startHandshake(socket, plainTextIdentity);
     });
   }
 
@@ -172,6 +172,8 @@ export class TcpListener {
         connection.close('too many clients use this server as a witness');
     };
     this.#acceptors[kind](connection, serverId);
+    if (kind === 'raft' && connection.lacksProof && this.#context.secrets.length > 0)
+      this.#context.errorReporter.add(serverId, admittedWithoutProof);
   }
 
   /** Returns an error if too many connections of this kind are open. Kind `raft` has no limit. */

@@ -16,17 +16,19 @@ export interface TcpOptions {
    */
   readonly tls?: TlsSource;
   /**
-   * Allows unencrypted connections with other machines when `tls` is not set. Anyone who can reach
-   * the port can then read all data and impersonate any server. Default: false.
+   * Allows unencrypted connections with other machines when `tls` is not set. Anyone on the
+   * network path can then read and alter all data. Without `clientToken`, so can anyone who reaches
+   * the port. Default: false.
    */
   readonly plainTextBeyondLoopback?: boolean;
   /**
-   * The secret that native clients must present, at most 1,024 bytes. Default: none. Without a
-   * token, clients need a certificate if `tls` is set, and are not authenticated otherwise.
+   * The secret that native clients must have, at most 1,024 bytes. Without `tls`, servers also
+   * prove it to each other. Default: none. Without a token, clients need a certificate if `tls` is
+   * set, and nobody is authenticated otherwise.
    */
   readonly clientToken?: string;
-  /** The secret for native clients on other machines. Ignored if `tls` or `clientToken` is set. */
-  readonly remoteClientToken?: string;
+  /** The earlier `clientToken`, which stays valid while you replace it. Default: none. */
+  readonly previousSecret?: string;
   /** Timeout for the handshake. Default: 5,000. */
   readonly handshakeMs?: number;
   /** Minimum delay before redialing a lost connection. Default: 50. */

@@ -1,28 +1,20 @@
 import { expect, it } from 'vitest';
-import { createTokenCheck } from './nodeTcpSecurity.js';
+import { challengeSecretsOf, createTokenCheck } from './nodeTcpSecurity.js';
 import type { TlsSource } from './nodeTls.js';
 
 const tls = {} as TlsSource;
+const secrets = { clientToken: 'new', previousSecret: 'old' };
 
-it('requires remoteClientToken from remote clients only', () => {
-  const isAllowed = createTokenCheck({ remoteClientToken: 'secret' });
-  expect([isAllowed('', true), isAllowed('', false), isAllowed('guess', false)]).toEqual([
-    true,
-    false,
-    false,
-  ]);
-  expect(isAllowed('secret', false)).toBe(true);
+it('requires the token, or the previous one, from all clients', () => {
+  expect(['new', 'old', 'guess', ''].filter(createTokenCheck(secrets))).toEqual(['new', 'old']);
 });
 
-it('requires clientToken from all clients', () => {
-  const isAllowed = createTokenCheck({ clientToken: 'one', remoteClientToken: 'two' });
-  expect([isAllowed('one', false), isAllowed('two', false), isAllowed('', true)]).toEqual([
-    true,
-    false,
-    false,
-  ]);
+it('without a token, admits everybody without TLS and nobody with it', () => {
+  expect(createTokenCheck({ previousSecret: 'old' })('')).toBe(true);
+  expect(createTokenCheck({ tls, previousSecret: 'old' })('old')).toBe(false);
 });
 
-it('does not accept remoteClientToken when TLS is enabled', () => {
-  expect(createTokenCheck({ tls, remoteClientToken: 'secret' })('secret', false)).toBe(false);
+it('uses a challenge only without TLS', () => {
+  expect(challengeSecretsOf(secrets)).toEqual(['new', 'old']);
+  expect(challengeSecretsOf({ ...secrets, tls })).toEqual([]);
 });

@@ -8,7 +8,7 @@ import type { TcpOptions } from './nodeTcpOptions.js';
 
 type SecurityOptions = Pick<
   TcpOptions,
-  'tls' | 'plainTextBeyondLoopback' | 'clientToken' | 'remoteClientToken'
+  'tls' | 'plainTextBeyondLoopback' | 'clientToken' | 'previousSecret'
 >;
 
 /** Returns an error for a non-loopback address without TLS, unless plain text is allowed. */
@@ -32,19 +32,24 @@ export function validatePlainText(
 export function createTokenCheck({
   tls,
   clientToken,
-  remoteClientToken,
+  previousSecret,
 }: SecurityOptions): ClientTokenCheck {
-  const secret = clientToken ?? (tls === undefined ? remoteClientToken : undefined);
-  if (secret === undefined) return () => tls === undefined;
-  const expectedDigest = digestOf(secret);
+  if (clientToken === undefined) return () => tls === undefined;
+  const digests = [clientToken, previousSecret ?? clientToken].map(digestOf);
   // Compare digests in constant time, so that timing reveals nothing about the secret.
-  const isSecret = (token: string): boolean => timingSafeEqual(digestOf(token), expectedDigest);
+  const isSecret = (token: string): boolean =>
+    digests.some((digest) => timingSafeEqual(digestOf(token), digest));
   // Also try the normalized token: clients of release 0.2.0 send their token file unchanged,
   // including any white space that an editor has added. A password from a variable may end with a
   // newline, which clients leave out.
   const formsOf = (token: string) => [token, normalizeSecret(token), `${token}\n`, `${token}\r\n`];
-  return (token, isLocal = false) =>
-    (isLocal && clientToken === undefined) || formsOf(token).some(isSecret);
+  return (token) => formsOf(token).some(isSecret);
+}
+
+/** Returns the secrets that a challenge may prove. With TLS, there is no challenge. */
+export function challengeSecretsOf(options: SecurityOptions): readonly string[] {
+  const { tls, clientToken, previousSecret } = options;
+  return tls === undefined ? [clientToken ?? [], previousSecret ?? []].flat() : [];
 }
 
 /** Returns an error message if `token` has an invalid length. */

@@ -34,7 +34,12 @@ import { probeJoiningServer } from './nodeTcpHandshake.js';
 import { TcpLinks } from './nodeTcpLink.js';
 import { TcpListener } from './nodeTcpListener.js';
 import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpOptions.js';
-import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpSecurity.js';
+import {
+  challengeSecretsOf,
+  createTokenCheck,
+  validatePlainText,
+  validateToken,
+} from './nodeTcpSecurity.js';
 import { TlsCredentials } from './nodeTls.js';
 
 const knownTcpOptions: KnownOptions<TcpOptions> = {
@@ -42,7 +47,7 @@ const knownTcpOptions: KnownOptions<TcpOptions> = {
   tls: true,
   plainTextBeyondLoopback: true,
   clientToken: true,
-  remoteClientToken: true,
+  previousSecret: true,
   handshakeMs: true,
   reconnectMinMs: true,
   reconnectMaxMs: true,
@@ -187,7 +192,8 @@ class TcpTransport implements Transport {
     try {
       const validationError =
         validatePlainText(this.#options, labeledAddresses) ??
-        validateToken(this.#options.clientToken);
+        validateToken(this.#options.clientToken) ??
+        validateToken(this.#options.previousSecret);
       if (validationError !== undefined) return failAsync(done, validationError);
       const onTlsError = (reason: string) =>
         this.#emitNotice({ type: 'refused', peer: 'tls', reason });
@@ -210,13 +216,19 @@ class TcpTransport implements Transport {
     done: (error: Error | undefined) => void,
   ): void {
     this.#state = 'opening';
-    const notify = (notice: TransportNotice) => this.#emitNotice(notice);
-    const handshake = new Handshake(options, notify, createTokenCheck(this.#options));
+    const notify = (notice: TransportNotice) => {
+      this.#emitNotice(notice);
+      if (notice.type === 'demandsProof' && notice.demandsProof)
+        this.#context!.disconnectPeersWithoutProof();
+    };
+    const hasSecret = credentials === undefined && this.#options.clientToken !== undefined;
+    const handshake = new Handshake(options, notify, createTokenCheck(this.#options), hasSecret);
     const errorReporter = new PeerErrorReporter((peer, reason) =>
       this.#emitNotice({ type: 'refused', peer, reason }),
     );
     const limits = this.#limits;
-    this.#context = new TcpContext({ limits, handshake, errorReporter, credentials });
+    const secrets = challengeSecretsOf(this.#options);
+    this.#context = new TcpContext({ limits, handshake, errorReporter, credentials, secrets });
     this.#links = new TcpLinks(this.#context, options.serverId, (addressLabel, address) =>
       this.#validateAddress(addressLabel, address),
     );

@@ -131,7 +131,8 @@ describe('import and export', needs('redis-server', 'redis-cli'), () => {
     const acl = 'user default on nopass ~* &* +@all\nuser reader on >secret ~* +@read +@connection';
     writeFileSync(join(workspace.folder, 'users.acl'), acl);
     const source = await Processes.reserve(workspace, 1);
-    const client = await source.bootstrap(2, '--acl-file=users.acl');
+    writeFileSync(join(workspace.folder, 'token'), 'open sesame');
+    const client = await source.bootstrap(2, '--acl-file=users.acl', '--client-token-file=token');
     const bytesMax = 8 * 1024 * 1024;
     const element = 'x'.repeat(bytesMax - 24);
     await client.setrange('string', bytesMax - 1, 'x');

@@ -13,7 +13,7 @@ export interface LiveViewFlags {
 }
 
 export function addLiveViewOptions(command: Command): void {
-  const description = 'secret for the live view, required beyond loopback; at least 16 characters';
+  const description = 'secret for the live view, of at least 16 characters; default: the password';
   command
     .addOption(new Option('--http-token <token>', description).env('RAFTCHART_HTTP_TOKEN'))
     .option(

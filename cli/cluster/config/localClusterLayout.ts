@@ -98,8 +98,13 @@ export function replacementLines(
   {
     password,
     redisCluster,
+    clientTokenFile,
     ...protection
-  }: RedisProtectionOptions & { readonly password?: string; readonly redisCluster?: boolean } = {},
+  }: RedisProtectionOptions & {
+    readonly password?: string;
+    readonly redisCluster?: boolean;
+    readonly clientTokenFile?: string;
+  } = {},
 ): readonly string[] {
   const { cluster, folder, servers, absent = {}, retired = [] } = plan;
   const usedIds = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];
@@ -118,6 +123,7 @@ export function replacementLines(
       `--listen ${loopback}:${raftPort} --redis ${loopback}:${raftPort - raftPortOffset}`,
       redisCluster === true ? '--redis-cluster' : [],
       redisProtectionArguments(protection).map(shellWord),
+      clientTokenFile === undefined ? [] : `--client-token-file ${shellWord(clientTokenFile)}`,
     ];
     return [
       `${id} has no data in ${folder}, and is not started. If it is lost, replace it:`,

@@ -19,6 +19,7 @@ const acl =
   'user admin on >root ~* &* +@all\r\nuser app on >work ~app:* +@all -@dangerous +info\r\n';
 const protection = [
   '--acl-file=users.acl',
+  '--client-token-file=token',
   '--redis-tls-cert=redis.pem',
   '--redis-tls-key=redis.key',
 ];
@@ -26,7 +27,13 @@ const protection = [
 let workspace: TempWorkspace;
 beforeEach(() => {
   workspace = new TempWorkspace();
-  const files = { 'ca.pem': ca, 'redis.pem': cert, 'redis.key': key, 'users.acl': acl };
+  const files = {
+    'ca.pem': ca,
+    'redis.pem': cert,
+    'redis.key': key,
+    'users.acl': acl,
+    token: 'open sesame',
+  };
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(workspace.folder, name), text);
 });

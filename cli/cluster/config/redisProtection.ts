@@ -1,5 +1,6 @@
 /** Converts the command-line options that secure the Redis port into server options. */
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
+import { assertNoOpenPort } from '../../../services/host/openPorts.js';
 import { loadRedisUsers } from '../../../services/host/redis/checkRedisAuth.js';
 import { aclFile } from '../../../services/host/redis/nodeAclFile.js';
 import { sha256 } from '../../../services/host/redis/nodeRedisServer.js';
@@ -7,8 +8,11 @@ import { loadRedisTls } from '../../../services/host/redis/nodeRedisTls.js';
 import type { KvServerOptions } from '../../../services/host/serverOptions.js';
 import { CliError } from '../../cliError.js';
 import type { RedisProtectionOptions } from '../client/redisOptions.js';
+import type { LiveViewFlags } from './liveViewOptions.js';
+import { type ProtectionOptions, tlsPathsOf } from './securityOptions.js';
 
-interface CommandOptions extends RedisProtectionOptions {
+interface CommandOptions extends RedisProtectionOptions, ProtectionOptions, LiveViewFlags {
+  readonly http?: object;
   readonly redis?: { readonly host: string };
   readonly machines?: string;
   readonly password?: string;
@@ -31,6 +35,11 @@ export function loadRedisProtection(
     loadRedisUsers({ ...protection, redisHost: options.redis?.host }, sha256);
     if (protection.redisTls !== undefined)
       loadRedisTls(protection.redisTls, () => {}, `${kind} clients`);
+    const tokens = { token: options.httpToken, adminToken: options.httpAdminToken };
+    assertNoOpenPort(
+      { ...protection, tls: tlsPathsOf(options), clientToken: options.clientTokenFile },
+      { commandPort: `${kind} port`, liveView: options.http && tokens },
+    );
   } catch (error) {
     const flag = `--${kind.toLowerCase()}-without-password`;
     const message = (error as Error).message.replace('noPasswordBeyondLoopback', flag);

@@ -44,9 +44,9 @@ export function addClientProtection(command: Command): Command {
 }
 
 function addCommonOptions(command: Command): Command {
-  const tokenHelp = 'file with the secret for native clients without a certificate';
+  const tokenHelp = 'file with the secret of the Raft port; default without TLS: the password';
   const plainTextHelp =
-    'allow other machines without TLS: any host that reaches the port has full control';
+    'allow other machines without TLS: the traffic can be read and altered on its way';
   return command
     .option('--client-token-file <file>', tokenHelp)
     .option('--plain-text-beyond-loopback', plainTextHelp);

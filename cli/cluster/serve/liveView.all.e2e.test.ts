@@ -145,7 +145,10 @@ describe('the live view', () => {
     const weak = workspace.run(...args, '--http-token=guessable');
     expect(await weak.ended).not.toBe(0);
     expect(weak.stderr).toMatch(/--http-token needs at least 16/u);
-    workspace.run(...args, `--http-token=${token}`, '--http-hosts=db.example');
+    const open = workspace.run(...args, `--http-token=${token}`);
+    expect(await open.ended).toBe(1);
+    expect(open.stderr).toContain('its Raft port and its Redis port would demand none');
+    workspace.run(...args, `--http-token=${token}`, '--http-hosts=db.example', '--password=p');
     await eventually(async () => expect(await statusOf(http, '/ready')).toBe(200));
     expect(await statusOf(http, '/')).toBe(401);
     expect(await statusOf(http, `/?token=${token}`, { host: 'db.example' })).toBe(200);

@@ -72,6 +72,8 @@ export interface ResolvedServeOptions
   readonly announce?: AnnouncedAddress;
   /** Whether to accept Redis clients from other machines without a password. */
   readonly redisWithoutPassword?: boolean;
+  /** The Raft port's earlier secret, which stays valid there. */
+  readonly previousSecret?: string;
   /** How long shutdown waits for requests in flight. */
   readonly drainMs: number;
   readonly electionTimeoutMs?: number;
@@ -288,6 +290,7 @@ async function serverFactory(
     isForClusters: options.redisCluster,
     tls: tls === undefined ? undefined : tlsFiles(tls),
     clientToken: readTokenFile(options.clientTokenFile),
+    previousSecret: options.previousSecret,
     plainTextBeyondLoopback: options.plainTextBeyondLoopback,
     dataBytesMax: options.maxmemory,
     clientBytesMax: options.maxmemoryClients,

@@ -26,6 +26,7 @@ const drainMs = 2_000;
 /** The options that `start` passes on to the `serve` command of each server. */
 export interface ServerSettings extends LiveViewFlags, RedisProtectionOptions {
   readonly password?: string;
+  readonly clientTokenFile?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster?: boolean;
   /** Memory limit for each server's data, in bytes; 0 means no limit. */
@@ -148,7 +149,7 @@ export class ServerProcess {
 
 function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: ServerSettings) {
   const { id, folder, redisPort, http } = planned;
-  const { maxmemory, maxmemoryClients, redisCluster, holdLevel } = settings;
+  const { maxmemory, maxmemoryClients, redisCluster, holdLevel, clientTokenFile } = settings;
   const httpPeers = plan.servers.flatMap((server) => server.http ?? []);
   const servers = Object.entries(raftAddresses(plan)).map(
     ([name, address]) => `${name}=${address}`,
@@ -166,6 +167,7 @@ function commandLine(plan: ClusterPlan, planned: PlannedServer, settings: Server
     `--drain-ms=${drainMs}`,
     '--supervised',
     ...redisProtectionArguments(settings),
+    ...(clientTokenFile === undefined ? [] : [`--client-token-file=${clientTokenFile}`]),
     ...(maxmemory === undefined ? [] : [`--maxmemory=${maxmemory}`]),
     ...(maxmemoryClients === undefined ? [] : [`--maxmemory-clients=${maxmemoryClients}`]),
     ...(holdLevel === undefined ? [] : [`--hold-level=${holdLevel}`]),

@@ -3,6 +3,7 @@
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { HostProcess, type KvServer } from '../../host/hostProcess.js';
 import { nodePlatform } from '../../host/nodePlatform.js';
+import { assertNoOpenPort } from '../../host/openPorts.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
 import { kvService } from './kvService.js';
 
@@ -24,6 +25,7 @@ const knownKvServerOptions: KnownOptions<KvServerOptions> = {
   noPasswordBeyondLoopback: true,
   tls: true,
   clientToken: true,
+  previousSecret: true,
   plainTextBeyondLoopback: true,
   dataBytesMax: true,
   drainMs: true,
@@ -33,7 +35,8 @@ const knownKvServerOptions: KnownOptions<KvServerOptions> = {
 };
 
 /**
- * Creates a key-value server. Call `start` to run it.
+ * Creates a key-value server. Call `start` to run it. Throws a RangeError if the options protect
+ * one port and leave another open.
  *
  * @example
  * ```ts
@@ -43,7 +46,7 @@ const knownKvServerOptions: KnownOptions<KvServerOptions> = {
  * const member = { id: 's1', cluster: 'main', servers: { s1: '127.0.0.1:7401' }, folder: './kv' };
  * await promisify(foundKvServer)(member); // Before the first start only.
  * const acl = process.env.ACL_FILE ? aclFile(process.env.ACL_FILE) : undefined;
- * const server = kvServer({ ...member, redisPort: 8080, acl });
+ * const server = kvServer({ ...member, redisPort: 8080, acl, password: process.env.PASSWORD });
  * await promisify((done: (error?: Error) => void) => server.start(done))();
  * console.log(server.status().id); // s1
  * await new Promise<void>((resolve) => server.stop(resolve));
@@ -51,5 +54,6 @@ const knownKvServerOptions: KnownOptions<KvServerOptions> = {
  */
 export function kvServer(options: KvServerOptions): KvServer {
   assertKnownOptions('kvServer', options, knownKvServerOptions);
+  assertNoOpenPort(options, { commandPort: 'Redis port' });
   return new HostProcess(options, nodePlatform(options), kvService());
 }

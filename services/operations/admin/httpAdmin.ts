@@ -23,7 +23,7 @@ export class AdminHttpError extends Error {
 export function httpAdmin(baseUrl: string, token: string | undefined, post: PostJson): ActorAdmin {
   const headers = {
     'content-type': 'application/json',
-    ...(token && { authorization: `Bearer ${token}` }),
+    ...(token && { authorization: `Bearer ${encodeURIComponent(token)}` }),
   };
   const call = async (operation: string, request: object = {}): Promise<unknown> => {
     const url = `${baseUrl.replace(/\/$/u, '')}/actors/${operation}`;

@@ -19,7 +19,7 @@ import {
   serveRoute,
   workerRoutes,
 } from './routes.js';
-import type { Monitorable } from './source.js';
+import { type Monitorable, serversOf, sourceOf } from './source.js';
 
 export interface MonitoringOptions {
   /** The path prefix of the routes, such as `/raft`. Omit it if the framework strips the prefix. */
@@ -88,8 +88,9 @@ export function createMonitoringHandler(
     throw new RangeError(`prefix: ${prefix} is not a path such as /raft`);
   const clock = systemClock();
   const monitor = new Monitor(servers, clock);
+  const passwords = [...serversOf(servers).keys()].map((server) => sourceOf(server).password?.());
   const view = viewOptions
-    ? liveView(monitor, clock, viewOptions === true ? {} : viewOptions)
+    ? liveView(monitor, clock, viewOptions === true ? {} : viewOptions, passwords.find(Boolean))
     : undefined;
   const endStreams = () => view?.close();
   const memoryBytesMax = memoryBytes();

@@ -12,6 +12,8 @@ export interface MonitoredSource {
   servers(): readonly MonitoredServer[];
   /** Returns the timer for client commands. Calling this turns timing on, at a small cost. */
   commandTimer(): RequestTimer;
+  /** Returns the password, which closes a live view that has no token. */
+  password?(): string | undefined;
   /** Returns why the service accepts no clients, or undefined if it does accept them. */
   phase?(): 'starting' | 'draining' | undefined;
   /** Whether a group is new, and has not joined the groups that divide the shards. */

@@ -11,6 +11,7 @@ import {
   markGroupRemoved,
   removedGroupText,
 } from '../../host/nodeRemovedGroups.js';
+import { assertNoOpenPort } from '../../host/openPorts.js';
 import type { ClientListener } from '../../host/redis/platform.js';
 import type { KvGroupOptions } from '../../host/serverOptions.js';
 import type { HasMonitoredSource } from '../../operations/monitoring/source.js';
@@ -32,6 +33,9 @@ export async function startMachineServer(
   options: ServeMachinesOptions,
 ): Promise<MachineServer & HasMonitoredSource> {
   const { folder, adminPort = options.redisPort } = options;
+  const redisTls = options.adminTls ?? options.redisTls;
+  const commandPort = adminPort === undefined ? undefined : 'admin port';
+  assertNoOpenPort({ ...options, redisTls }, { commandPort });
   if (options.bootstrap === true) await bootstrapGroups(options);
   if ((await promisify(inspectFolder)(folder)).type === 'empty') {
     const message = `${folder} holds no server: for a new cluster, pass bootstrap: true once`;
@@ -49,7 +53,7 @@ export async function startMachineServer(
     groups,
     redisPort: adminPort ?? 0,
     redisHost: options.adminHost ?? options.redisHost,
-    redisTls: options.adminTls ?? options.redisTls,
+    redisTls,
   };
   const process = new MachineProcess(machines, processOptions, {
     ...machinePlatform(processOptions),

@@ -24,6 +24,7 @@ const knownOptions: KnownOptions<ServeMachinesOptions> = {
   noPasswordBeyondLoopback: true,
   tls: true,
   clientToken: true,
+  previousSecret: true,
   plainTextBeyondLoopback: true,
   dataBytesMax: true,
   drainMs: true,

@@ -118,7 +118,8 @@ describe('patterns', needs(redis70), () => {
     const redis = redisClient(port!);
     await eventually(() => redis.ping());
     const cluster = await Processes.reserve(workspace, 1);
-    await cluster.bootstrap(1, '--acl-file=users.acl');
+    writeFileSync(join(workspace.folder, 'token'), 'open sesame');
+    await cluster.bootstrap(1, '--acl-file=users.acl', '--client-token-file=token');
 
     const expected = await observe(port!);
     expect(expected['KEYS [\\a-c]']).toEqual(['-', 'a', 'c']);

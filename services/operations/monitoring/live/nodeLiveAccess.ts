@@ -3,6 +3,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Server } from 'node:net';
+import querystring from 'node:querystring';
 import { isLoopback } from '../../../../actors/transport/address.js';
 import { digestOf } from '../../../../actors/transport/tcp/nodeTcpSecurity.js';
 import type { WebRequest } from '../../http/httpExchange.js';
@@ -17,7 +18,7 @@ import type { RouteRequest, RouteResponse } from '../routes.js';
 import { isHttpUrl, type PeerViews } from './peerViews.js';
 
 export interface AccessOptions {
-  /** The secret that viewers must present. If it is unset, the page is served on loopback only. */
+  /** The secret of viewers. Default: the password; without one, only loopback is served. */
   readonly token?: string | undefined;
   /** The secret for changing instances, and for viewing. With `token`, repairs need it. */
   readonly adminToken?: string | undefined;
@@ -42,8 +43,12 @@ export class LiveAccess {
   readonly #peers: readonly string[];
   readonly #peerViews: PeerViews;
 
-  /** Throws a RangeError for an invalid option. */
-  constructor({ token, adminToken, hosts = [], peers = [] }: AccessOptions, peerViews: PeerViews) {
+  /** `password` is the server's. Throws a RangeError for an invalid option. */
+  constructor(
+    { token, adminToken, hosts = [], peers = [] }: AccessOptions,
+    peerViews: PeerViews,
+    password?: string,
+  ) {
     for (const [name, secret] of Object.entries({ token, adminToken })) {
       if (secret !== undefined && !tokenPattern.test(secret))
         throw new RangeError(`${name}: use at least 16 letters, digits or characters of . _ ~ -`);
@@ -55,8 +60,11 @@ export class LiveAccess {
     const badPeer = peers.find((peer) => !isHttpUrl(peer));
     if (badPeer !== undefined) throw new RangeError(`peers: ${badPeer} is not an HTTP URL`);
     const urls = peers.map((peer) => new URL(peer));
-    this.#tokenDigest = token === undefined ? undefined : digestOf(token);
-    this.#adminTokenDigest = adminToken === undefined ? undefined : digestOf(adminToken);
+    // Without a token for viewers, the password stands in for each token that is missing.
+    const fallback = token === undefined ? password?.replace(/\r?\n$/u, '') : undefined;
+    const [readSecret, repairSecret] = [token ?? fallback, adminToken ?? fallback];
+    this.#tokenDigest = readSecret ? digestOf(readSecret) : undefined;
+    this.#adminTokenDigest = repairSecret ? digestOf(repairSecret) : undefined;
     this.#hosts = new Set([...hosts, ...urls.map(({ host }) => host)].map((it) => hostNameOf(it)!));
     this.#peers = peers;
     this.#peerViews = peerViews;
@@ -129,8 +137,11 @@ export class LiveAccess {
   }
 }
 
+/** A password may have any characters, so the header holds it percent-encoded. */
 function bearerOf(request: WebRequest): string {
-  return /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1] ?? '';
+  return querystring.unescape(
+    /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1] ?? '',
+  );
 }
 
 /** Whether the HTTP server listens only on loopback, and no proxy has passed the request on. */

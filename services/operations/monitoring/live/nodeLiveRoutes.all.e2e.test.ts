@@ -7,7 +7,9 @@ import { createMachine } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
 import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
 import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { actorAdmin } from '../../../replicated/admin/createActorAdmin.js';
 import { replicate } from '../../../replicated/replicate.js';
+import { localServer } from '../../../replicated/server/testSupport/localServer.fixture.js';
 import { fetchExchange } from '../../http/fetchExchange.js';
 import { Monitor } from '../monitor.js';
 import { createMonitoringHandler } from '../nodeMonitoringHandler.js';
@@ -72,6 +74,29 @@ describe('the routes of the live view', () => {
     expect(await status({ authorization, host: 'other.example' })).toBe(403);
     for (const bad of [{ token: '' }, { hosts: ['http://a'] }, { peers: ['a:1'] }, { url: 'a:1' }])
       expect(() => createMonitoringHandler([], { liveView: bad })).toThrow(RangeError);
+  });
+
+  it.each([
+    [{}, [401, 200, 401], [401, 200, 401]],
+    [{ adminToken: token }, [401, 200, 200], [401, 403, 200]],
+    [{ token }, [401, 401, 200], [401, 401, 403]],
+  ])('demand the password where %j has no token', async (tokens, reads, repairs) => {
+    const machines = replicate({ cart: createMachine({}) });
+    const { server } = await localServer(machines, { password: 'p €\n' });
+    const options = { liveView: { ...tokens, actors: actorAdmin(server) } };
+    const handler = createMonitoringHandler(server, options);
+    onTestFinished(() => handler.close());
+    const statusesOf = (operation: string, body: object) =>
+      Promise.all(
+        ['', 'p%20%E2%82%AC', token].map(async (secret) => {
+          const headers = { authorization: `Bearer ${secret}`, 'content-type': 'application/json' };
+          const init = { method: 'POST', headers, body: JSON.stringify(body) };
+          const url = `http://localhost/actors/${operation}`;
+          return (await handler.fetch(new Request(url, init))).status;
+        }),
+      );
+    expect(await statusesOf('list', { machine: 'cart' })).toEqual(reads);
+    expect(await statusesOf('forget', { machine: 'cart', key: 'a' })).toEqual(repairs);
   });
 
   it('limit the viewers, and free the place of one that leaves', async () => {

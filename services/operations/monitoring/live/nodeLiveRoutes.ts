@@ -25,10 +25,15 @@ export interface LiveView {
 }
 
 /** Creates the routes of the live view. Throws a RangeError for an invalid option. */
-export function liveView(monitor: Monitor, clock: Clock, options: LiveViewOptions): LiveView {
+export function liveView(
+  monitor: Monitor,
+  clock: Clock,
+  options: LiveViewOptions,
+  password?: string,
+): LiveView {
   const { showKeys, peers = [], url, actors } = options;
   const feed = new LiveFeed(monitor, clock, { showKeys: showKeys === true, peers, url });
-  const access = new LiveAccess(options, feed.peerViews);
+  const access = new LiveAccess(options, feed.peerViews, password);
   const routes = new Map<string, Route>([
     ['/', (request) => access.rejectionOf(request) ?? pageResponse()],
     ['/events', (request) => access.rejectionOf(request) ?? streamResponse(request, feed, access)],

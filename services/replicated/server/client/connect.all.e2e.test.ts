@@ -100,6 +100,7 @@ describe('connect', () => {
       groups: 2,
       tls: { ...tls, ...own },
       clientToken: 'secret',
+      password: 'for the admin port',
     });
     const options = { ...patient, tls, cluster: 'shop', token: 'secret' };
     await expect(connect(address, { ...options, token: 'guess' })).rejects.toThrow(

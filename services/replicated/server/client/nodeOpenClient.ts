@@ -12,7 +12,8 @@ import { type ConnectedClient, machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';
 
 /** The options of {@link connect}. Those of `tcpClientPort` have the same meaning here. */
-export interface ConnectOptions extends Omit<TcpClientOptions, 'servers' | 'cluster'> {
+export interface ConnectOptions
+  extends Omit<TcpClientOptions, 'servers' | 'cluster' | 'previousSecret'> {
   /** The name that the cluster must have. Default: `main` with `tls`, and otherwise any name. */
   readonly cluster?: string | undefined;
   /** How long to wait for the first response of a leader, in ms. Default: 10,000. */

@@ -9,8 +9,10 @@ export interface DevServerOptions<Ms extends MachinesByName = any, User = any> {
   readonly folder?: string | undefined;
   /** The port of the console and the web handler; 0 for any, `false` for none. Default: 7300. */
   readonly port?: number | false | undefined;
-  /** The options of the web handler. Default: pages on this machine may do and see everything. */
+  /** The options of the web handler. Default: its clients may do and see everything. */
   readonly access?: WebHandlerOptions<Ms, User> | undefined;
+  /** The origins of the pages that may use the web handler, besides `access.origins`. */
+  readonly origins?: readonly string[] | undefined;
   /** What happens if some instances do not fit. Default: `reject`, which names them. */
   readonly onUnfit?: 'reject' | 'forget' | undefined;
 }

@@ -29,6 +29,7 @@ export function acceptNativeClients(http: Server, port: RequestPort): () => void
     handshake: new Handshake(identity, ignore, () => true),
     errorReporter: new PeerErrorReporter(ignore),
     credentials: undefined,
+    secrets: [],
   });
   const options = {
     kind: 'client',

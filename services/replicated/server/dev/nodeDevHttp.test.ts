@@ -16,7 +16,13 @@ async function listen() {
   const machines = replicate({ m: createMachine({}) });
   const { server, start } = (await memoryDevStores()).create(machines);
   await start();
-  const options = { machines, server, connection: server, access: undefined };
+  const options = {
+    machines,
+    server,
+    connection: server,
+    access: undefined,
+    origins: ['http://localhost:5173'],
+  };
   const listening = vi.spyOn(Server.prototype, 'listen');
   const http = await listenForDevelopment({ ...options, port: 0 });
   onTestFinished(() => http.close());
@@ -24,7 +30,7 @@ async function listen() {
   return { http, address, options, listener: listening.mock.contexts[0] as Server };
 }
 
-it('serves the probes, and the web handler only to pages on this machine', async () => {
+it('serves the probes, and the web handler only to the given origins', async () => {
   const { address } = await listen();
   const statusOf = async (options: object, body?: string) => {
     const sent = request({ ...address, agent: false, ...options }).end(body);
@@ -37,7 +43,14 @@ it('serves the probes, and the web handler only to pages on this machine', async
     );
   expect(await statusOf({ path: '/live' })).toBe(200);
   expect(await read({ origin: 'http://localhost:5173' })).toBe(200);
-  expect(await read({ origin: 'http://site.example' })).toBe(403);
+  const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+  expect(await read({ origin: `http://127.0.0.1:${address.port}` })).toBe(200);
+  for (const origin of ['http://localhost:3000', 'http://localhost:3000', 'http://site.example'])
+    expect(await read({ origin })).toBe(403);
+  expect(printed.mock.calls).toEqual([
+    [expect.stringContaining('pass --origin http://localhost:3000,')],
+    [expect.stringContaining('pass --origin http://site.example,')],
+  ]);
   expect(await read({ host: 'site.example' })).toBe(403);
 });
 
@@ -45,7 +58,7 @@ it('serves a native client on the same port, and closes a socket that it has end
   const { http, listener } = await listen();
   const accepted = once(listener, 'connection');
   const client = stoppedLater(
-    await connect(`127.0.0.1:${http.port}`, { ...patient, cluster: 'dev' }),
+    await connect(`127.0.0.1:${http.port}`, { ...patient, cluster: 'dev', token: 'not needed' }),
   );
   expect((await client.count(patient)).total).toBe(0);
   const [socket] = await accepted;

@@ -1,13 +1,15 @@
 /** The port of a development server: native clients, the web handler, and the live view. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { oneLine } from '../../../../actors/basics/sanitizeText.js';
 import { internalsOf, type Server } from '../../../../actors/server.js';
 import { HttpListener } from '../../../operations/http/nodeHttpListener.js';
-import { hostOfOrigin, isLocalHost } from '../../../operations/http/requestOrigin.js';
+import { isLocalHost } from '../../../operations/http/requestOrigin.js';
 import { createMonitoringHandler } from '../../../operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { Replicated } from '../../replicate.js';
+import { isRefusedOrigin } from '../../web/server/httpEndpoint.js';
 import { createWebHandler, type WebHandlerOptions } from '../../web/webHandler.js';
 import { acceptNativeClients } from './nodeDevClients.js';
 
@@ -16,6 +18,7 @@ export interface DevHttpOptions {
   readonly server: Server<any, any, any, any>;
   readonly connection: ActorConnection;
   readonly access: WebHandlerOptions<any, any> | undefined;
+  readonly origins?: readonly string[] | undefined;
   readonly port: number;
 }
 
@@ -31,17 +34,32 @@ const openAccess: WebHandlerOptions<any, any> = {
   explain: ({ message }) => message,
 };
 
+const reportedOriginsMax = 16;
+
+/** Returns a function that prints the remedy for a refused page, once for each origin. */
+function refusalReporter(): (origin: string) => void {
+  const reportedOrigins = new Set<string>();
+  return (origin) => {
+    if (reportedOrigins.has(origin) || reportedOrigins.size >= reportedOriginsMax) return;
+    reportedOrigins.add(origin);
+    const remedy = `pass --origin ${oneLine(origin)}, or list it in the option origins`;
+    console.error(`refused a page of ${oneLine(origin)}; if it is yours, ${remedy}`);
+  };
+}
+
 export async function listenForDevelopment(options: DevHttpOptions): Promise<DevHttp> {
   const { machines, server, connection, access = openAccess, port } = options;
-  // The app's page comes from another port, which is not known in advance.
-  const origins = [...(access.origins ?? [])];
+  const origins = [...(access.origins ?? []), ...(options.origins ?? [])];
+  const reportRefusal = refusalReporter();
   const web = createWebHandler(machines, connection, { ...access, origins });
   const liveView = { showKeys: true, actors: actorAdmin(connection) };
   const monitoring = createMonitoringHandler(server, { liveView });
   const serveWeb = (request: IncomingMessage, response: ServerResponse): void => {
     const { host = '', origin = '' } = request.headers;
     if (!isLocalHost(host)) return void response.writeHead(403).end('use the host localhost\n');
-    if (isLocalHost(hostOfOrigin(origin)) && !origins.includes(origin)) origins.push(origin);
+    const headers = { header: (name: string) => request.headers[name] as string | undefined };
+    if (origin !== '' && isRefusedOrigin({ ...headers, raw: request }, origins))
+      reportRefusal(origin);
     web.node(request, response);
   };
   const http = new HttpListener((request, response) =>

@@ -139,15 +139,16 @@ describe('devServer', () => {
     expect(snapshot.context.count).toBe(1);
   });
 
-  it('serves pages on this machine, and no other site', async () => {
-    const { url } = await developer()(replicate({ counter: counterBy(1) }), { port: 0 });
+  it('serves the pages of the given origins, and no other site', async () => {
+    const options = { port: 0, origins: ['http://localhost:5173'] };
+    const { url } = await developer()(replicate({ counter: counterBy(1) }), options);
     const addFrom = (origin: string) => {
       const client = createWebClient(`${url}/web`, { headers: { origin } });
       onTestFinished(() => client.close());
       return client.actor('counter', 'a').execute({ type: 'add' });
     };
     expect((await addFrom('http://localhost:5173')).snapshot.context).toEqual({ count: 1 });
-    await expect(addFrom('http://localhost.example')).rejects.toThrow('origin');
+    await expect(addFrom('http://localhost:3000')).rejects.toThrow('origin');
     const status = await new Promise((resolve) =>
       get(`${url}/web`, { headers: { host: 'site.example' } }, (response) =>
         resolve(response.resume().statusCode),

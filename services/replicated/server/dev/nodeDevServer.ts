@@ -8,6 +8,7 @@ const knownOptions: KnownOptions<DevServerOptions> = {
   folder: true,
   port: true,
   access: true,
+  origins: true,
   onUnfit: true,
 };
 

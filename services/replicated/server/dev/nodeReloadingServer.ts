@@ -131,7 +131,7 @@ class ReloadingServer implements DevServer {
   }
 
   async #open(machines: Replicated<any>, options: DevServerOptions): Promise<void> {
-    const { port = 7300, access, onUnfit } = options;
+    const { port = 7300, access, origins, onUnfit } = options;
     const assumedCharts = await prepareFolder(this.#folder);
     const store = new DevStore(machines, platformOf(this.#folder), assumedCharts);
     const { server } = store;
@@ -148,6 +148,7 @@ class ReloadingServer implements DevServer {
         server,
         connection: this,
         access,
+        origins,
         ...address,
       });
       this.#lastPort = this.#http.port;

@@ -92,7 +92,7 @@ export class HttpEndpoint {
 
   /** Validates the method and headers. Returns a reply if the request ends here, else undefined. */
   #checkHeaders({ method, request }: HttpExchange): Reply | undefined {
-    if (!this.#isAllowedOrigin(request) && isCrossOrigin(request, request.header(hostHeader))) {
+    if (isRefusedOrigin(request, this.#options.origins)) {
       return rejectionReply(
         'RAFT_FORBIDDEN',
         'this origin is not in the option origins of the handler',
@@ -239,4 +239,10 @@ function errorReply(error: WireError): Reply {
 
 function rejectionReply(code: WireError['code'], message: string): Reply {
   return errorReply({ code, outcome: 'notDone', message });
+}
+
+/** Whether the request comes from a page of another origin, which `origins` does not list. */
+export function isRefusedOrigin(request: WebRequest, origins: readonly string[]): boolean {
+  const isListed = origins.includes(request.header('origin') ?? '');
+  return !isListed && isCrossOrigin(request, request.header(hostHeader));
 }
