@@ -115,7 +115,10 @@ export class Consequences {
 }
 
 function lacksOf({ original }: HostedChart, context: Packed, owner: string): Finding[] {
-  const lacked = lackedFields(initialFieldsOf(original) ?? [], context);
+  const lacked = lackedFields(
+    initialFieldsOf(original)?.filter((it) => !it.isWritten) ?? [],
+    context,
+  );
   return lacked.map(({ path }) => ['lack', accessText('context', path) + owner]);
 }
 

@@ -15,7 +15,7 @@ import {
   parseState,
   sessionIdOf,
 } from '../model/packing/packedState.js';
-import { convertCopies, withSharedObjects } from '../model/packing/sharedObjects.js';
+import { keepingIdentity, watchShared, withSharedObjects } from '../model/packing/sharedObjects.js';
 import type { FeedSettings } from '../model/state/feeds.js';
 import { type Instance, parseAddress } from '../model/state/instance.js';
 import { inSandbox } from '../sandbox/sandbox.js';
@@ -233,16 +233,22 @@ export function migrateState(
   context: StepContext,
 ): PackedState {
   const { address } = versioned;
-  let { state, from } = versioned;
+  let { from } = versioned;
+  let state = withSharedObjects(versioned.state);
   for (const link of migrationsFrom(release, from)) {
-    const old = { address, state, from };
-    state = convertCopies(state, withPlaceholders, (extension) => {
-      const migrate = prepareMigration(link, old, extension, context.runsOnce);
-      return inSandbox(context, `migrate ${address}`, migrate);
-    });
+    const extension = keepingIdentity(withPlaceholders);
+    const findChanged = watchShared(state, extension);
+    const migrate = prepareMigration(link, { address, state, from }, extension, context.runsOnce);
+    state = inSandbox(context, `migrate ${address}`, migrate);
+    // A state of an earlier release has a copy in each place, so no such change suits both.
+    const path = findChanged()?.join('.');
+    if (path !== undefined) {
+      const remedy = 'change a structuredClone of the context, and convert each object only once';
+      throw new Error(`migrate changes ${path} in place, which several places share; ${remedy}`);
+    }
     from = link.version;
   }
-  return withSharedObjects(state);
+  return state;
 }
 
 /**

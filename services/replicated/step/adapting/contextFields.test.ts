@@ -17,7 +17,7 @@ it.each<[string, unknown, string | undefined]>([
   ['a spread', ({ input }: any) => ({ ...input, ...(input.isVip && { b: 1 }), a: 1 }), 'a'],
   ['varying names', () => ({ a: { [Math.random()]: 1, [new Date().getFullYear()]: 1 } }), 'a'],
   ['a table', { a: Object.fromEntries(Array.from({ length: 101 }, (_, n) => [n, n])) }, 'a'],
-  ['a function that always throws', () => JSON.parse('{'), undefined],
+  ['a function that always throws', () => JSON.parse('{'), ''],
   [
     'a function that validates its input',
     ({ input }: any) => ({
@@ -26,7 +26,7 @@ it.each<[string, unknown, string | undefined]>([
       'c-d': [1, { e: '},f:' }],
       input,
     }),
-    'b c-d input',
+    'b c-d e f',
   ],
   [
     'a function that validates its input first',
@@ -35,7 +35,7 @@ it.each<[string, unknown, string | undefined]>([
       const lines = unused.map((it: unknown) => ({ inner: it }));
       return { a, lines, fee: Math.max(a, 1, 2) };
     },
-    'a fee lines',
+    'fee inner lines unused',
   ],
   [
     'a loop over the input',

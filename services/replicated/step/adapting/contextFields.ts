@@ -7,23 +7,24 @@
  * with a stand-in that has everything. A field counts if all calls that return have it, and some
  * call gives it a value. So fields from a spread, or with a random or timed name, do not count.
  *
- * A function that validates its input throws on both. Its fields are then the keys of the object
- * literal that it returns.
+ * A function that validates its input throws on both. Every key in its text then counts as a
+ * field, which an instance has if that name occurs anywhere in its context.
  *
- * Limits: the fields are unknown if such a function returns no literal. Arrays, maps and large or
- * deep objects count as one field.
+ * Limits: the text of such a function lacks the keys of its helpers. Arrays, maps and large or deep
+ * objects count as one field.
  */
 import type { AnyStateMachine } from 'xstate';
 import { type Packed, unpack } from '../../model/packing/pack.js';
 import type { FieldPath } from '../../model/state/storedCharts.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import { withPlaceholders } from '../machineVersions.js';
-import { returnedKeysOf } from './returnedKeys.js';
 
 export interface InitialField {
   readonly path: FieldPath;
-  /** Absent in a stored chart, and if only the function's text is known. */
+  /** Absent in a stored chart. */
   readonly value?: unknown;
+  /** Set for a key in the text of a function, which may be a field at any depth, or none. */
+  readonly isWritten?: true;
 }
 
 /** A machine from a skeleton has its stored fields, or undefined if none were stored. */
@@ -40,11 +41,27 @@ const readsMax = 100_000;
 export function initialFieldsOf(machine: AnyStateMachine): readonly InitialField[] | undefined {
   if (!fieldsByMachine.has(machine)) {
     const contexts = initialContextsOf(machine);
-    const written = () =>
-      returnedKeysOf(String(machine.config.context as unknown))?.map((key) => ({ path: [key] }));
-    fieldsByMachine.set(machine, contexts.length === 0 ? written() : commonFields(contexts, []));
+    fieldsByMachine.set(
+      machine,
+      contexts.length === 0 ? writtenKeysOf(machine) : commonFields(contexts, []),
+    );
   }
   return fieldsByMachine.get(machine);
+}
+
+/** A key with a value, or a shorthand whose name is too long to come from a minifier. */
+const keyPattern =
+  /(?<=[{,]\s*)(?:["']?([a-z_$][\w$-]*)["']?\s*:|([a-z_$][\w$]{2,})(?=\s*[,}]))/giu;
+const commentPattern = /\/\*[^]*?\*\/|(?<=^|\s)\/\/.*/gu;
+const otherWords = ['input', 'self', 'spawn', 'true', 'false', 'null', 'undefined'];
+
+function writtenKeysOf({ config }: AnyStateMachine): InitialField[] {
+  const text = String(config.context as unknown).replaceAll(commentPattern, '');
+  const names = new Set(
+    [...text.matchAll(keyPattern)].map(([, key, shorthand]) => (key ?? shorthand)!),
+  );
+  const keys = [...names].filter((name) => !otherWords.includes(name)).sort();
+  return keys.map((key) => ({ path: [key], isWritten: true }));
 }
 
 function initialContextsOf({ config }: AnyStateMachine): unknown[] {
@@ -109,7 +126,9 @@ export function addedFieldsOf(old: AnyStateMachine, next: AnyStateMachine): Init
 export function lackedFields(fields: readonly InitialField[], stored: Packed): InitialField[] {
   if (fields.length === 0) return [];
   const context = unpack(stored, 'context', withPlaceholders);
-  return fields.filter(({ path }) => {
+  let json: string | undefined;
+  return fields.filter(({ path, isWritten }) => {
+    if (isWritten) return !(json ??= JSON.stringify(stored)).includes(`"${path[0]}":`);
     const holder = path.slice(0, -1).reduce((it, name) => Object(it)[name], context);
     return isRecord(holder) && !Object.hasOwn(holder, path.at(-1)!);
   });
@@ -146,7 +165,12 @@ export function lackedFieldsError(
   childIds: readonly string[],
   lacked: readonly InitialField[],
 ): Error {
-  const { path } = lacked[0]!;
+  const { path, isWritten } = lacked[0]!;
+  if (isWritten) {
+    const problem = `it lacks ${path[0]}, a new key in a context function that needs a real input`;
+    const remedy = 'set that field in `migrate`, or set it to undefined if it is no field';
+    return new Error(`${problem}; raise \`version\`, and ${remedy}`);
+  }
   const parent = path.slice(0, -1);
   const holderPath = [...childIds.flatMap((id) => ['children', id]), 'context', ...parent];
   const holder = accessText('old', holderPath);

@@ -51,29 +51,30 @@ describe('shared objects', () => {
   });
 
   const raise = (job: any) => Object.assign(job, { id: `${job.id}!` });
-  const copy = (job: any) => raise({ ...job });
-  it.each<[string, ((context: any) => object) | undefined, string]>([
-    ['no migration', undefined, 'bob'],
-    ['one that moves them', (it) => ({ ...it, queue: it.queue.toReversed() }), 'bob'],
-    [
-      'one that copies each',
-      (it) => ({ queue: it.queue.map(copy), current: copy(it.current) }),
-      'bob!',
-    ],
-    [
-      'one that changes each',
-      (it) => ({ queue: it.queue.map(raise), current: raise(it.current) }),
-      'bob!',
-    ],
-  ])('survive a deploy with %s', (_, convert, other) => {
-    const migrate = convert && ((old: any) => ({ ...old, context: convert(old.context) }));
+  const raiseAll = (it: any) => ({ ...it, queue: it.queue.map(raise) });
+
+  function deployed(convert: ((context: any) => object) | undefined) {
     const queue = instanceOf(config);
+    const migrate = convert && ((old: any) => ({ ...old, context: convert(old.context) }));
     const change = { previous: queue.release, release: releaseOf(machineOf(config), 2, migrate) };
     queue.store(upgradeDraft(change as never, queue.stored, queue.options()));
     queue.release = change.release;
+    return queue;
+  }
+
+  it.each<[string, ((context: any) => object) | undefined, string]>([
+    ['no migration', undefined, 'bob'],
+    ['one that moves them', (it) => ({ ...it, queue: it.queue.toReversed() }), 'bob'],
+    ['one that changes a clone', (it) => raiseAll(structuredClone(it)), 'bob!'],
+    ['one that changes another object', (it) => raise(it.queue[1]) && it, 'bob!'],
+  ])('survive a deploy with %s', (_, convert, id) => {
+    const queue = deployed(convert);
     queue.send(go);
-    expect(queue.snapshot.context.queue).toEqual([{ id: other }]);
-    expect(queue.snapshot.context.current.id).toBe(other.replace('bob', 'ann'));
+    expect(queue.snapshot.context.queue).toEqual([{ id }]);
+  });
+
+  it('must not be changed in place by a migration, which could convert them twice', () => {
+    expect(() => deployed(raiseAll)).toThrow('migrate changes context.queue.0 in place');
   });
 });
 
@@ -230,10 +231,12 @@ describe('a spawned activity', () => {
 
   it.each([
     ['spawnChild', spawnChild('work', { id: 'mail' })],
+    ['a child machine', spawnChild('mailer', { id: 'mail' })],
     ['spawn', assign({ ref: ({ spawn }: any) => spawn('work', { id: 'mail' }) })],
   ])('is refused if %s creates it on the way to a final state', (_, actions) => {
     const states = { open: { on: { go: { target: 'end', actions } } }, end: { type: 'final' } };
-    const booking = instanceOf({ initial: 'open', states }, { work });
+    const mailer = machineOf({ invoke: { src: work } });
+    const booking = instanceOf({ initial: 'open', states }, { work, mailer });
     expect(() => booking.send(go)).toThrow(/mail would never run.*spawn an instance\(\)/u);
   });
 

@@ -90,8 +90,7 @@ export class LargeStates {
     let [next, encodedLength] = [old, 0];
     if (result.isChanged || result.mayBeMutated === true) {
       const { tree, isOpaque, ...encoded } = encodeTree(result.state, old.tree);
-      const state =
-        keepsValues && isOpaque ? withSharedPaths(result.state, { isOpaque }) : undefined;
+      const state = keepsValues && isOpaque ? withSharedPaths(result.state, isOpaque) : undefined;
       [next, encodedLength] = [{ tree, shared: state?.shared }, encoded.encodedLength];
     }
     const { tree, shared } = next;

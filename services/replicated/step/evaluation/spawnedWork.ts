@@ -10,7 +10,7 @@ import type { AnyActorRef } from 'xstate';
 import { isPromiseLogic } from '../../../../machines/xstate/xstateInternals.js';
 import type { PackedActor } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
-import type { HostedLogic } from './hostedLogic.js';
+import { type HostedLogic, mayInvoke } from './hostedLogic.js';
 
 const fieldByStatus: Readonly<Record<string, string>> = { done: 'output', error: 'error' };
 
@@ -42,8 +42,10 @@ export function refuseLostOutcome(
 }
 
 /** Throws for work that the last step of a machine has spawned, since XState never starts that. */
-export function assertRunnable(id: string, { kind, original }: HostedLogic): void {
-  if (kind !== 'activity' && !(kind === 'effect' && isPromiseLogic(original))) return;
-  const problem = `the activity ${id} would never run, because its machine ends in the same step`;
-  throw new Rejection('invalid', `${problem}; spawn an instance() that invokes it`);
+export function assertRunnable(id: string, logic: HostedLogic): void {
+  const { kind, original } = logic;
+  const hasWork = kind === 'effect' ? isPromiseLogic(original) : mayInvoke(logic);
+  if (!hasWork) return;
+  const problem = `the child ${id} would never run, because its machine ends in the same step`;
+  throw new Rejection('invalid', `${problem}; spawn an instance() that does its work`);
 }
