@@ -82,8 +82,7 @@ export class CheckedLoad {
         value += amount;
         this.#servedMs[client] = sentMs;
         this.#acknowledgedCounts[client]!++;
-      } else if (error.name !== 'ReplyError')
-        return void this.#ledger.set(key, [value, value + amount]);
+      } else if (!isRefusal(error)) return void this.#ledger.set(key, [value, value + amount]);
       this.#ledger.set(key, [value]);
       this.#check(key, after!, value);
       if (redis.status !== 'ready') return;
@@ -94,10 +93,9 @@ export class CheckedLoad {
    * A transfer or the removal of another server only delays a request. A pause or a slow machine
    * can cost a server its leader, but only after a silence that its clients also see.
    */
-  #hasCause({ name, message }: Error, port: number, client: number): boolean {
-    const isRefusal = name === 'ReplyError';
-    if (isRefusal && !message.startsWith('CLUSTERDOWN')) return false;
-    const silenceMsMin = isRefusal ? refusalMsMin : defaultSettings.electionTimeoutMinMs;
+  #hasCause(error: Error, port: number, client: number): boolean {
+    if (isRefusal(error) && !error.message.startsWith('CLUSTERDOWN')) return false;
+    const silenceMsMin = isRefusal(error) ? refusalMsMin : defaultSettings.electionTimeoutMinMs;
     return (
       this.#removedPorts.has(port) || performance.now() - this.#servedMs[client]! >= silenceMsMin
     );
@@ -107,4 +105,8 @@ export class CheckedLoad {
     if (error === null && Number(reply) !== expected)
       this.#wrongReplies.push(`${key}: ${String(reply)} instead of ${expected}`);
   }
+}
+
+function isRefusal({ name, message }: Error): boolean {
+  return name === 'ReplyError' && !message.startsWith('UNKNOWN ');
 }

@@ -187,7 +187,8 @@ async function append(client: Redis, key: string, text: string): Promise<AppendO
   }
 }
 
-/** An error reply means that the command did not run. Other errors leave the outcome unknown. */
+/** An error reply other than UNKNOWN means that the command did not run. */
 export function outcomeTypeOf(error: unknown): 'notDone' | 'unknown' {
-  return error instanceof ReplyError ? 'notDone' : 'unknown';
+  const isReply = error instanceof ReplyError;
+  return isReply && !(error as Error).message.startsWith('UNKNOWN ') ? 'notDone' : 'unknown';
 }

@@ -6,6 +6,7 @@ import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
 import { lookup } from '../../../actors/transport/tcp/nodeHostResolver.js';
 import { parseTls, readTlsFiles } from '../../../actors/transport/tcp/nodeTlsFiles.js';
+import { unknownOutcomePrefix } from '../../../services/host/protocol/errors.js';
 import { CliError } from '../../cliError.js';
 import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
 
@@ -98,7 +99,7 @@ export function replyError(address: Address, text: string): CliError {
   return new CliError(`${addressText(address)} replied: ${text}`);
 }
 
-/** A server could not be reached, or its connection ended before it replied. */
+/** A server could not be reached, or has not said what has become of a command. */
 export class ConnectionError extends CliError {
   /** The cause of the failure, without the address and the advice that `message` adds. */
   readonly reason: string;
@@ -198,9 +199,14 @@ export class RedisConnection {
     while (
       replies.length >= (this.#pendingPipelines[0]?.commands.length ?? Number.POSITIVE_INFINITY)
     ) {
-      const { commands, timer, resolve } = this.#pendingPipelines.shift()!;
+      const { commands, timer, resolve } = this.#pendingPipelines[0]!;
+      const ownReplies = replies.splice(0, commands.length);
+      // To a caller, such a reply says no more than a lost connection.
+      const unknown = ownReplies.find(isUnknownOutcome);
+      if (unknown !== undefined) return this.#fail(textOf(unknown));
+      this.#pendingPipelines.shift();
       clearTimeout(timer);
-      resolve(replies.splice(0, commands.length));
+      resolve(ownReplies);
     }
     if (parseError !== undefined) this.#fail(parseError);
   }
@@ -225,6 +231,10 @@ export class RedisConnection {
   }
 }
 
+function isUnknownOutcome(reply: RedisReply): boolean {
+  return reply.type === 'error' && reply.text.startsWith(unknownOutcomePrefix);
+}
+
 function handshakeError(address: Address, { code = '', message }: NodeJS.ErrnoException): CliError {
   let reason = `${message}; give the CA of its certificate with --tls-ca`;
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
@@ -245,8 +255,12 @@ function noReplyMessage(
   reason: string,
   commands: readonly RedisCommand[],
 ): string {
-  const remedy = commands.some(([name]) => name === 'SET')
-    ? 'the key may have been set anyway: check before you retry'
+  const isSet = commands.some(([name]) => name === 'SET');
+  const check = `${isSet ? 'the key may have been set anyway: ' : ''}check before you retry`;
+  if (reason.startsWith(unknownOutcomePrefix))
+    return `${addressText(address)} replied: ${reason}; ${check}`;
+  const remedy = isSet
+    ? check
     : 'is this its admin port or Redis port? ' +
       'Servers use a different port among themselves. If it uses TLS, add --tls-ca';
   return `${addressText(address)} did not reply (${reason}); ${remedy}`;

@@ -30,10 +30,11 @@ it('a removed process reports only true outcomes of its transactions', async () 
     let count = 0;
     let isUnanswered = false;
     // The tags `a` and `b` are in different halves of the slots.
-    while (client.status === 'ready')
+    while (client.status === 'ready' && !isUnanswered)
       await client.mset(key, count + 1, `{b}${key}`, count + 1).then(
         () => count++,
-        (error: unknown) => (isUnanswered ||= !(error instanceof ReplyError)),
+        (error: Error) =>
+          (isUnanswered = /^UNKNOWN /u.test(error.message) || !(error instanceof ReplyError)),
       );
     // The members disconnect a removed server, so it cannot learn the outcome of a write in flight.
     return { key, possible: isUnanswered ? [count, count + 1] : [count] };

@@ -150,17 +150,20 @@ describe('raftchart get, set and status', () => {
     }
   });
 
-  it('warn that a set may have taken effect if the reply is lost', async () => {
-    const disconnecting = createServer((socket) => socket.once('data', () => socket.destroy()));
-    await new Promise<void>((resolve) => disconnecting.listen(ports.redis, '127.0.0.1', resolve));
-    try {
-      const { exitCode, stderr } = await runOnServer('set', 'key', 'value');
-      expect(exitCode).toBe(1);
-      expect(stderr).toContain('may have been set anyway');
-    } finally {
-      disconnecting.close();
-    }
-  });
+  it.each(['', '-UNKNOWN maybe\r\n'])(
+    'warn that a set may have taken effect after %j',
+    async (reply) => {
+      const disconnecting = createServer((socket) => socket.once('data', () => socket.end(reply)));
+      await new Promise<void>((resolve) => disconnecting.listen(ports.redis, '127.0.0.1', resolve));
+      try {
+        const { exitCode, stderr } = await runOnServer('set', 'key', 'value');
+        expect(exitCode).toBe(1);
+        expect(stderr).toContain('may have been set anyway');
+      } finally {
+        disconnecting.close();
+      }
+    },
+  );
 
   it('print the error replies of the server', async () => {
     await serve('--bootstrap', '--password=secret').printed(/leader in term/u);

@@ -105,10 +105,11 @@ export class Deliveries {
     return undefined;
   }
 
-  /** Describes a blocking command whose connection was closed by a process that kept running. */
+  /** Describes a blocking command that a running process has left without an outcome. */
   findDroppedClient(): string | undefined {
     const dropped = this.#history.find(
-      ({ commands, wasDropped }) => wasDropped === true && blockingOf(commands) !== undefined,
+      ({ commands, wasDropped, wasToldUnknown }) =>
+        (wasDropped ?? wasToldUnknown) === true && blockingOf(commands) !== undefined,
     );
     return dropped && `${labelOf(dropped)} was disconnected by a process that kept running`;
   }

@@ -24,6 +24,8 @@ export interface KvOperation extends Operation<string, RespValue> {
   readonly sentNames?: readonly string[];
   /** Set if a running server closed the connection while this was its oldest pending request. */
   wasDropped?: true;
+  /** Set if the server replied that the outcome is unknown. */
+  wasToldUnknown?: true;
 }
 
 export interface PipelineOptions {
@@ -207,7 +209,8 @@ export class KvClients {
     tracer.requested(index, operation);
     const settle = (reply: RespValue | undefined) => {
       operation.returned = clock.nowMs;
-      if (reply !== undefined) {
+      if (isError(reply) && reply.error.startsWith('UNKNOWN ')) operation.wasToldUnknown = true;
+      else if (reply !== undefined) {
         const isAborted = name === 'MULTI' && reply === null;
         operation.outcome = isAborted || this.#isRejection(reply) ? 'notDone' : 'done';
         operation.output = reply;

@@ -89,6 +89,7 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
   'a write was rejected for lack of memory': ({ output }) =>
     isError(output) && output.error.startsWith('OOM '),
   'a running process closed a connection': ({ wasDropped }) => wasDropped === true,
+  'a write was told that its outcome is unknown': ({ wasToldUnknown }) => wasToldUnknown === true,
   'the operator cancelled a plan': completesPlanChange('cancel'),
   'the operator relocated groups': completesPlanChange('locate'),
   'the operator repaired a group': completesPlanChange('repair'),

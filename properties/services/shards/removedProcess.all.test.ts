@@ -34,8 +34,8 @@ it.each([1, 2])(
           reply = await redis.call('MSET', a, String(++count), b, String(count));
         await node.sleep(10_000);
         const stored = ((await leader.call('MGET', a, b)) as RespValue[]).map(Number);
-        // A write that was in flight to the leader has an unknown outcome, but never an error.
-        expect(['OK', { error: 'the connection was closed' }]).toContainEqual(reply);
+        // A write that was in flight to the leader has an unknown outcome, but no other error.
+        expect(['OK', { error: expect.stringMatching(/^UNKNOWN /u) }]).toContainEqual(reply);
         expect(reply === 'OK' ? [count] : [count - 1, count]).toContain(stored[0]);
         expect(stored[1]).toBe(stored[0]);
       });

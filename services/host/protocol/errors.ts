@@ -1,6 +1,6 @@
 /**
  * Error replies that several commands share, worded as in Redis. An error reply means that the
- * command was not executed.
+ * command was not executed, except for `unknownOutcome`.
  */
 import { errorReply, type Reply, replyType } from './reply.js';
 
@@ -74,4 +74,13 @@ export const crossSlot = errorReply("CROSSSLOT Keys in request don't hash to the
 export const clusterDown = (reason: string) =>
   errorReply(
     `CLUSTERDOWN The cluster is unavailable just now; nothing was done, try again (${reason})`,
+  );
+
+/** The start of {@link unknownOutcome}. Clients resend after codes that they know, or a close. */
+export const unknownOutcomePrefix = 'UNKNOWN ';
+
+/** The reply to a write that the `CommandPort` reported with an unknown outcome. */
+export const unknownOutcome = (reason: string): Reply =>
+  errorReply(
+    `${unknownOutcomePrefix}The command may have taken effect, or may still do so (${reason})`,
   );

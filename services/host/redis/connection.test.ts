@@ -168,27 +168,25 @@ describe('a connection', () => {
     expect(client.isClosed).toBe(false);
   });
 
-  it('closes after the earlier replies if a write has an unknown outcome', () => {
+  it('reports the unknown outcome of a write in its place, and keeps the connection', () => {
     const { client, calls } = setUp();
-    client.sendRaw(set('1') + set('2') + set('3') + longGet);
+    client.sendRaw(set('1') + set('2') + set('3'));
     pendingCall(calls, 1).fail('unknown');
     pendingCall(calls, 1).finish();
     expect(client.tick()).toBe('');
-    expect(client.isClosed).toBe(false);
-    expect(client.sendRaw(set('4') + encodeWords(['PING']))).toBe('');
     pendingCall(calls, 0).finish();
-    expect(client.tick()).toBe('+OK\r\n');
-    expect(client.isClosed).toBe(true);
-    expect(calls).toEqual([]);
+    expect(client.tick()).toBe(
+      '+OK\r\n-UNKNOWN The command may have taken effect, or may still do so (a test)\r\n+OK\r\n',
+    );
+    expect(client.sendRaw(encodeWords(['PING']))).toBe('+PONG\r\n');
   });
 
-  it('submits nothing after a write with an unknown outcome', () => {
+  it('submits the requests that have waited for a write with an unknown outcome', () => {
     const { client, calls } = setUp();
-    client.sendRaw(set('1') + longGet + set('2'));
+    client.sendRaw(set('1') + longGet);
     pendingCall(calls, 0).fail('unknown');
-    expect(calls).toEqual([]);
-    expect(client.tick()).toBe('');
-    expect(client.isClosed).toBe(true);
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toMatch(/^-UNKNOWN .*\r\n\$-1\r\n$/u);
   });
 
   it('reports a read with an unknown outcome as not executed', () => {

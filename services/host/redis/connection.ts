@@ -169,7 +169,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
       for (const bytes of writer.take()) this.#output.write(bytes);
       const { waiter } = this.client;
       const shouldClose = pipeline.isEmpty && this.#isEnding && waiter === undefined;
-      if (pipeline.isOutcomeUnknown || shouldClose) return this.#close();
+      if (shouldClose) return this.#close();
       if (pipeline.isEmpty) waiter?.start();
       this.#resumeProcessing();
     } catch (error) {

@@ -1,6 +1,6 @@
 /**
  * The queue of a connection's pending requests. Replies leave in request order, and effects appear
- * to happen in that order too.
+ * to happen in that order too, except that a write with an unknown outcome may take effect later.
  *
  * - Consecutive reads are in flight together. A write waits until earlier reads have completed.
  * - Consecutive writes are in flight together, since the log preserves their order.
@@ -14,7 +14,7 @@
 
 import { isOverloadRefusal, overloadRefusal } from '../../../machines/state/outcome.js';
 import { transactionOpcodes } from '../protocol/commandEncoding.js';
-import { clusterDown } from '../protocol/errors.js';
+import { clusterDown, unknownOutcome } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import type { CommandCounts } from './commandStats.js';
@@ -73,8 +73,6 @@ export class Pipeline {
   /** Number of reads submitted since the last write. */
   #loggedReadCount = 0;
   #isSubmitting = false;
-  /** Set after a write with an unknown outcome. Later requests are dropped. */
-  #hasUnknownOutcome = false;
   #requestCount = 0;
   #byteCount = 0;
   readonly #bytesMax: number;
@@ -149,21 +147,13 @@ export class Pipeline {
     return this.#head === undefined;
   }
 
-  /** Whether the oldest request has a reply or an unknown outcome. */
+  /** Whether the oldest request has a reply. */
   get isReady(): boolean {
-    return (
-      this.#head !== undefined && (this.#head.reply !== undefined || this.#head.isOutcomeUnknown)
-    );
-  }
-
-  /** Whether the oldest request has an unknown outcome, so that no more replies may be written. */
-  get isOutcomeUnknown(): boolean {
-    return this.#head?.isOutcomeUnknown === true;
+    return this.#head?.reply !== undefined;
   }
 
   /** Queues a reply that is already known. */
   enqueueReply(reply: Reply, format: ReplyFormat): void {
-    if (this.#hasUnknownOutcome) return;
     this.#append(false, undefined, reply, format);
     if (this.isReady) this.#onReady();
   }
@@ -175,7 +165,6 @@ export class Pipeline {
     format: ReplyFormat,
     hooks?: CommandHooks,
   ): void {
-    if (this.#hasUnknownOutcome) return;
     const request = this.#append(isWrite, command, undefined, format);
     request.hooks = hooks;
     this.#nextToSubmit ??= request;
@@ -248,7 +237,6 @@ export class Pipeline {
       heldOutcome: undefined,
       nextRead: undefined,
       reply,
-      isOutcomeUnknown: false,
       produceReply: undefined,
       mayHaveLongReply: false,
       isLoggedWatch: false,
@@ -416,14 +404,12 @@ export class Pipeline {
       // A read has no effect, so an unknown outcome is reported as a failure.
       request.reply = isOverloadRefusal(outcome) ? overloadReply : clusterDown(outcome.reason);
     } else {
-      request.isOutcomeUnknown = true;
-      this.#hasUnknownOutcome = true;
-      if (request.next !== undefined) this.#truncateFrom(request.next);
+      request.reply = unknownOutcome(outcome.reason);
     }
-    if (request.hooks !== undefined && request.reply !== undefined) {
+    if (request.hooks !== undefined) {
       request.reply = request.hooks.transformReply(request.reply, request.isLoggedWatch);
     }
-    const replyBytes = request.reply?.length ?? 0;
+    const replyBytes = request.reply.length;
     if (request.mayHaveLongReply) this.#replyWindow.onReply(replyBytes);
     request.size += replyBytes;
     this.#byteCount += replyBytes;
@@ -470,8 +456,6 @@ interface PendingRequest extends OrderedRead<PendingRequest> {
   /** The query of a read, kept in case it must be retried. */
   query: Uint8Array | undefined;
   reply: Reply | undefined;
-  /** Set for a write that may or may not have taken effect. Such a write gets no reply. */
-  isOutcomeUnknown: boolean;
   /** Produces the reply of a read that backpressure has deferred. */
   produceReply: (() => void) | undefined;
   /** Whether the request went through the log and may have a long reply. */

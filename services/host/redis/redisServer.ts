@@ -14,8 +14,8 @@
  *
  * Invariants:
  * - Replies leave in request order, and a connection's commands appear to run sequentially.
- * - An error reply means that the command had no effect. If the outcome of a write is unknown,
- *   the connection is closed without a reply, as it would be by a crash of Redis.
+ * - An error reply means that the command had no effect, unless its code is UNKNOWN. Such a write
+ *   keeps its connection, because clients send a command again if the connection closes.
  * - An unexpected exception closes the connection that was being served, and no other.
  * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused, unless
  *   that would deadlock a client that does not read yet (`readAhead.ts`).

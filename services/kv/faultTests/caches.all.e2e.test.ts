@@ -109,7 +109,7 @@ async function pythonThroughFailover(program: string): Promise<string> {
   return (await running).stdout;
 }
 
-/** Python prelude that defines `again`, which retries after a lost connection. */
+/** Python prelude that defines `again`, which retries after a failure of the cluster. */
 const retryPrelude = `
 import sys, threading, redis
 port = int(sys.argv[1])
@@ -117,7 +117,7 @@ def again(run):
     while True:
         try: return run()
         except Exception as error:
-            if 'onnect' not in repr(error) and 'CLUSTERDOWN' not in repr(error): raise
+            if not any(it in repr(error) for it in ('onnect', 'CLUSTERDOWN', 'UNKNOWN')): raise
 `;
 
 describe('redis-py', needs(pythonModule('redis')), () => {

@@ -9,7 +9,7 @@ import type { OutcomeType } from '../../../machines/state/outcome.js';
 import { eventually, shortSleep } from '../../../properties/evidence/testSupport/eventually.js';
 import { type FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 
-/** `unknown`: the write was sent, but the connection closed before the reply. */
+/** `unknown`: the write was sent, but it got no reply, or `-UNKNOWN`. */
 export type WriteOutcome = OutcomeType;
 
 interface WriteRecord {
@@ -101,10 +101,9 @@ export class Ledger {
         : client.mset(key, key, 'ballast', 'b'.repeat(valueBytes)));
       return addRecord('done');
     } catch (error) {
-      return addRecord(
-        error instanceof ReplyError ? 'notDone' : 'unknown',
-        (error as Error).message,
-      );
+      const { message } = error as Error;
+      const isRefusal = error instanceof ReplyError && !message.startsWith('UNKNOWN ');
+      return addRecord(isRefusal ? 'notDone' : 'unknown', message);
     }
   }
 

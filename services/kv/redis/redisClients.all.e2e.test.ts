@@ -408,7 +408,7 @@ describe('redisServer', () => {
     expect(client.received()).toBe('+OK\r\n+OK\r\n+OK\r\n$1\r\n1\r\n');
   });
 
-  it('closes a connection whose write has an unknown outcome, after earlier replies', async () => {
+  it('answers a write whose outcome is unknown, and the requests behind it', async () => {
     const local = localPort();
     let count = 0;
     const port: CommandPort = {
@@ -420,8 +420,8 @@ describe('redisServer', () => {
     };
     const { tcpPort } = await start({ port });
     const client = await rawSocket(tcpPort);
-    client.send(encodeWords(['SET', 'a', '1']).repeat(3));
+    client.send(encodeWords(['SET', 'a', '1']).repeat(3) + encodeWords(['QUIT']));
     await client.ended();
-    expect(client.received()).toBe('+OK\r\n');
+    expect(client.received()).toMatch(/^\+OK\r\n-UNKNOWN .*\r\n\+OK\r\n\+OK\r\n$/u);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * What real clients do when the outcome of a write is unknown, as `docs/2-guides/store/redis.md`
- * lists it.
+ * What real clients do when a write loses its connection or gets `-UNKNOWN`, as
+ * `docs/2-guides/store/redis.md` lists it.
  */
 import process from 'node:process';
 import { promisify } from 'node:util';
@@ -15,15 +15,19 @@ import { redisServer } from '../testSupport/redisServer.fixture.js';
 import { runTool } from '../testSupport/redisTools.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
 
-/** Starts a server whose first write takes effect but is reported with an unknown outcome. */
-async function startLosingFirstReply() {
+/** Starts a server whose first write takes effect but loses its connection, or its result. */
+async function startLosingFirstReply(loss: 'connection' | 'result' = 'connection') {
+  // An unexpected exception closes the connection, as the death of the server would.
+  const error = loss === 'connection' ? new Error('a test') : undefined;
   const local = localPort();
   let writeCount = 0;
   const port: CommandPort = {
     ...local,
     execute: (command, done) =>
       local.execute(command, (outcome) =>
-        done(writeCount++ === 0 ? { type: 'unknown', reason: 'the leader is gone' } : outcome),
+        done(
+          writeCount++ === 0 ? { type: 'unknown', reason: 'the leader is gone', error } : outcome,
+        ),
       ),
   };
   const server = redisServer({ port, tcpPort: 0, lingerMs: 300 });
@@ -42,6 +46,14 @@ async function whenReady<Client extends Redis | Cluster>(client: Client): Promis
 
 describe('ioredis', () => {
   const noResend = { autoResendUnfulfilledCommands: false, maxRetriesPerRequest: 0 };
+
+  it.each(['Redis', 'Cluster'])('does not resend after UNKNOWN as a %s', async (name) => {
+    const { address, counter } = await startLosingFirstReply('result');
+    const options = { slotsRefreshTimeout: hangTimeoutMs };
+    const client = name === 'Redis' ? new Redis(address) : new Cluster([address], options);
+    await expect((await whenReady(client)).incr('n')).rejects.toThrow(/^UNKNOWN /u);
+    expect(counter()).toBe(1);
+  });
 
   it('resends by default', async () => {
     const { address } = await startLosingFirstReply();
@@ -110,13 +122,17 @@ describe('redis-py', needs(redisPy), () => {
   const noResend = 'retry=Retry(NoBackoff(), 0)';
 
   it.each([
-    ['Redis', '', '2', 2],
-    ['Redis', noResend, 'error', 1],
-    ['RedisCluster', '', '2', 2],
-    ['RedisCluster', noResend, 'error', 1],
-  ])('%s(%s) gives %s', async (client, options, result, writeCount) => {
-    const { address, counter } = await startLosingFirstReply();
-    const { stdout, error } = await runPython(`
+    ['Redis', '', 'connection', '2', 2],
+    ['Redis', noResend, 'connection', 'error', 1],
+    ['Redis', '', 'result', 'UNKNOWN', 1],
+    ['RedisCluster', '', 'connection', '2', 2],
+    ['RedisCluster', noResend, 'connection', 'error', 1],
+    ['RedisCluster', '', 'result', 'UNKNOWN', 1],
+  ] as const)(
+    '%s(%s) without its %s gives %s',
+    async (client, options, loss, result, writeCount) => {
+      const { address, counter } = await startLosingFirstReply(loss);
+      const { stdout, error } = await runPython(`
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
@@ -125,7 +141,10 @@ try:
     print(client.incr('n'))
 except redis.ConnectionError:
     print('error')
+except redis.ResponseError as error:
+    print(str(error).split()[0])
 `);
-    expect([error, stdout.trim(), counter()]).toEqual([null, result, writeCount]);
-  });
+      expect([error, stdout.trim(), counter()]).toEqual([null, result, writeCount]);
+    },
+  );
 });

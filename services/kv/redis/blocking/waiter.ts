@@ -1,7 +1,7 @@
 /** Tracks one blocking command, from its first attempt to its reply. See `waiters.ts` first. */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
-import { clusterDown, crossSlot } from '../../../host/protocol/errors.js';
+import { clusterDown, crossSlot, unknownOutcome } from '../../../host/protocol/errors.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { nilArray, type Reply, replyType } from '../../../host/protocol/reply.js';
 import type { CommandPort, OnOutcome, PortOutcome } from '../../../host/redis/commandPort.js';
@@ -151,7 +151,7 @@ export class Waiter {
   #settle(outcome: PortOutcome): void {
     if (outcome.type !== 'done' && outcome.error !== undefined) throw outcome.error;
     if (outcome.type === 'unknown' && this.request.command[0]! < firstQueryOpcode)
-      return this.#end(undefined);
+      return this.#end(unknownOutcome(outcome.reason));
     const reply = outcome.type === 'done' ? outcome.value : clusterDown(outcome.reason);
     if (this.#isClientGone) return this.#putBack(reply);
     const mustWait =

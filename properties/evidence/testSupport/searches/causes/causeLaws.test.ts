@@ -92,8 +92,24 @@ const connection = (untilMs: number) =>
 const portFault = (process: number, outcome: string) =>
   incident('portFault', 5_399, 5_399, { process, outcome });
 
+const snapshot = (group: string) => incident('snapshot', 5_390, 5_390, { server: 2, group });
+
+describe('a Redis write that is told that its outcome is unknown', () => {
+  checkRows(
+    'Disconnects Have Causes',
+    [...failover, connection(Infinity)],
+    [{ ...write, outcome: 'unknown', wasToldUnknown: true }],
+    [
+      ['a change of leader alone', false, []],
+      ['a snapshot of its group', true, [snapshot('a')]],
+      ['a snapshot of another group', false, [snapshot('b')]],
+      ['a failed call in its process', true, [portFault(2, 'unknown')]],
+      ['a failed call in another process', false, [portFault(1, 'unknown')]],
+    ],
+  );
+});
+
 describe('a Redis write that loses its connection', () => {
-  const snapshot = (group: string) => incident('snapshot', 5_390, 5_390, { server: 2, group });
   checkRows(
     'Disconnects Have Causes',
     [...failover, connection(5_400)],
@@ -101,10 +117,8 @@ describe('a Redis write that loses its connection', () => {
     [
       ['a change of leader alone', false, []],
       ['its own abort', true, [incident('abort', 5_400, 5_400, { connection: 1 })]],
-      ['a snapshot of its group', true, [snapshot('a')]],
-      ['a snapshot of another group', false, [snapshot('b')]],
-      ['a failed call in its process', true, [portFault(2, 'unknown')]],
-      ['a failed call in another process', false, [portFault(1, 'unknown')]],
+      ['a snapshot of its group', false, [snapshot('a')]],
+      ['a failed call in its process', false, [portFault(2, 'unknown')]],
       ['an eviction', true, [incident('eviction', 5_400, 5_400, { process: 2 })]],
       ['an earlier eviction', false, [incident('eviction', 5_000, 5_000, { process: 2 })]],
       ['an eviction elsewhere', false, [incident('eviction', 5_400, 5_400, { process: 1 })]],

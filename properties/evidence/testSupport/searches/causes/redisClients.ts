@@ -1,6 +1,7 @@
 /**
- * Finds Redis clients that were dropped, refused or kept waiting without a cause. An unknown
- * outcome closes the connection, and `docs/3-reference/store.md` lists its causes.
+ * Finds Redis clients that were dropped, refused or kept waiting without a cause. Real clients
+ * resend after a lost connection, so a running process must report an unknown outcome in a reply.
+ * `docs/3-reference/store.md` lists the causes of that reply.
  */
 import type { Incident, Period } from '../../../../../sim/timeline.js';
 import type { KvOperation } from '../../../../services/kv/kvClients.js';
@@ -51,7 +52,7 @@ class Connection {
   }
 
   get unanswered(): KvOperation[] {
-    return this.operations.filter(({ outcome }) => outcome === 'unknown');
+    return this.operations.filter((it) => it.outcome === 'unknown' && !it.wasToldUnknown);
   }
 
   get drift(): number {
@@ -67,11 +68,23 @@ class Connection {
       fromMs: Math.min(this.unanswered[0]?.called ?? untilMs, untilMs - noticeMs),
       untilMs,
     };
-    const downs = this.#site.map((group) => within(period, this.#stops(group)));
-    if (downs.every(({ length }) => length > 0)) return true;
-    // Replies keep their order, so the first one that is missing has closed the connection.
-    const [first] = this.unanswered;
-    return first !== undefined && this.#isUnknownExplained(first, period);
+    return this.#isDown(period);
+  }
+
+  /** Returns the writes that were told, without a cause, that their outcome is unknown. */
+  unexplainedUnknowns(): KvOperation[] {
+    const told = this.operations.filter(({ wasToldUnknown }) => wasToldUnknown);
+    return told.filter((operation, position) => {
+      // The fault of an earlier write may take the writes behind it along.
+      if (position > 0 && operation.called <= told[position - 1]!.returned!) return false;
+      const untilMs = operation.returned!;
+      const period = { fromMs: Math.min(operation.called, untilMs - noticeMs), untilMs };
+      return !this.#isDown(period) && !this.#isUnknownExplained(operation, period);
+    });
+  }
+
+  #isDown(period: Period): boolean {
+    return this.#site.every((group) => within(period, this.#stops(group)).length > 0);
   }
 
   isRefusalExplained(operation: KvOperation): boolean {
@@ -172,6 +185,8 @@ export function* unexplainedDisconnects(
   history: readonly KvOperation[],
 ): Iterable<string> {
   for (const connection of connectionsOf(causes, history)) {
+    for (const operation of connection.unexplainedUnknowns())
+      yield `${describe(operation, connection)} had an unknown outcome`;
     const { process, untilMs } = connection.incident;
     if (!Number.isFinite(untilMs) || connection.isEndExplained()) continue;
     const [first] = connection.unanswered;
