@@ -82,7 +82,7 @@ export async function applyPlanChange(
 /** Polls until the process serves the key's slot, that is, stops replying `MOVED`. */
 function waitUntilServed(port: number, key: string): Promise<void> {
   return withClient(port, async (client) => {
-    await client.command('READONLY');
+    await client.command('READWRITE');
     await waitFor(`${key} at port ${port}`, settleTimeoutMs, () =>
       client.command('EXISTS', key).catch(() => undefined),
     );

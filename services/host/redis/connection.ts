@@ -10,6 +10,8 @@
  * An unexpected exception in any method or callback closes this connection at once, and is logged.
  * It never reaches the caller, which serves other connections too.
  */
+
+import { firstQueryOpcode } from '../protocol/commandEncoding.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { MemoryHolder } from './clientMemory.js';
 import type { OnOutcome } from './commandPort.js';
@@ -258,8 +260,9 @@ export class RedisConnection implements RedisSession, MemoryHolder {
    * did. A command with hooks is part of a larger operation and is never redirected.
    */
   #tryRedirect(command: Uint8Array, hooks?: CommandHooks): boolean {
-    const { isClusterAware, location } = this.client;
+    const { isClusterAware, readsAnywhere, location } = this.client;
     if (!isClusterAware || hooks !== undefined) return false;
+    if (readsAnywhere && command[0]! >= firstQueryOpcode) return false;
     const redirect = this.frontEnd.port.slots?.redirectFor(command, location);
     if (redirect === undefined) return false;
     this.client.counts?.recountAsRejected();
@@ -463,6 +466,7 @@ function newClient(
     counts: undefined,
     commandStartedMs: 0,
     isClusterAware: frontEnd.isForClusters,
+    readsAnywhere: false,
     transaction: undefined,
     watchedKeys: undefined,
     subscriber: undefined,

@@ -24,7 +24,7 @@
  *
  * Any process serves any key. A connection is cluster-aware once it has sent CLUSTER SLOTS,
  * READONLY or a similar command, and is then redirected with MOVED to a slot's leader
- * (`slotMap.ts`).
+ * (`slotMap.ts`). After READONLY, only its writes are redirected.
  *
  * Limits: there is one database, and no eviction. Few settings have an effect (`settings.ts`).
  */

@@ -169,6 +169,8 @@ export interface ClientState {
   commandStartedMs: number;
   /** Whether the client understands slots, and so can be redirected with MOVED. */
   isClusterAware: boolean;
+  /** Whether the client has sent READONLY, so that its reads are not redirected. */
+  readsAnywhere: boolean;
   /** The transaction opened by MULTI, if any. */
   transaction: QueuedTransaction | undefined;
   watchedKeys: WatchedKeys | undefined;

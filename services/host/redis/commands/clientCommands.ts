@@ -166,6 +166,7 @@ const reset: CommandHandler = (_request, session) => {
   client.isNoEvict = false;
   client.isNoTouch = false;
   client.isClusterAware = session.frontEnd.isForClusters;
+  client.readsAnywhere = false;
   client.user = session.frontEnd.access.anonymousUser;
   client.wantsOtherDatabase = false;
   endTransaction(client);

@@ -204,7 +204,7 @@ describe('a client that asks for a slot of another process', () => {
   const redirectFor: SlotMap['redirectFor'] = () => errorReply('MOVED 15495 10.0.0.9:7009');
 
   it('is redirected once it has shown that it is cluster-aware', () => {
-    for (const command of ['READONLY', 'READWRITE', 'ASKING', 'CLUSTER SLOTS', 'CLUSTER NODES']) {
+    for (const command of ['READWRITE', 'ASKING', 'CLUSTER SLOTS', 'CLUSTER NODES']) {
       const { send } = client({ redirectFor });
       expect(send('SET a 1')).toBe('+OK');
       send(command);
@@ -213,6 +213,15 @@ describe('a client that asks for a slot of another process', () => {
       send('RESET');
       expect(send('GET a')).toBe('$1\r\n1');
     }
+  });
+
+  it.each(['READWRITE', 'RESET'])('may read between READONLY and %s', (ending) => {
+    const { send } = client({ redirectFor }, { isForClusters: true });
+    const moved = '-MOVED 15495 10.0.0.9:7009';
+    const lines = ['READONLY', 'GET a', 'ASKING', 'EXISTS a', 'SET a 1'];
+    expect(lines.map((line) => send(line))).toEqual(['+OK', '$-1', '+OK', ':0', moved]);
+    send(ending);
+    expect(send('GET a')).toBe(moved);
   });
 
   it('is redirected from the start if all clients are treated as cluster-aware', () => {

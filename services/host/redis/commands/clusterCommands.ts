@@ -228,18 +228,20 @@ const unknownNode = (id: string) => errorReply(`ERR Unknown node ${id}`);
 /** CLUSTER LINKS: the list is always empty, because there is no Redis cluster bus. */
 const listLinks: CommandHandler = (_request, session) => session.reply(emptyArray);
 
-const markClusterAware: CommandHandler = (_request, session) => {
-  session.client.isClusterAware = true;
-  session.reply(ok);
-};
+/** Creates the handler of a command that marks the client as cluster-aware. */
+const markerHandler =
+  (readsAnywhere?: boolean): CommandHandler =>
+  (_request, session) => {
+    session.client.isClusterAware = true;
+    if (readsAnywhere !== undefined) session.client.readsAnywhere = readsAnywhere;
+    session.reply(ok);
+  };
 
 const subcommand = commandFactory('stale', 'cluster');
 /** Defines a subcommand that replies asynchronously. It cannot be queued inside MULTI. */
 const asyncSubcommand = commandFactory('stale no_multi', 'cluster');
 
-/** Defines a command whose only effect is to mark the client as cluster-aware. */
-const markerCommand = (name: string, flags: string) =>
-  command(name, 1, flags, noKeys, 'Marks the client as cluster-aware.', markClusterAware);
+const modeFlags = 'loading stale fast @connection';
 
 export const clusterCommands: readonly RedisCommand[] = [
   container('cluster', -2, 'Describes which processes serve which slots.', [
@@ -263,7 +265,14 @@ export const clusterCommands: readonly RedisCommand[] = [
     asyncSubcommand('count-failure-reports node-id', 3, 'Always 0.', failureReports),
     subcommand('links', 2, 'Always empty: there is no cluster bus.', listLinks),
   ]),
-  markerCommand('readonly', 'loading stale fast @connection'),
-  markerCommand('readwrite', 'loading stale fast @connection'),
-  markerCommand('asking', 'fast @connection'),
+  command('readonly', 1, modeFlags, noKeys, 'Serves reads of any slot.', markerHandler(true)),
+  command('readwrite', 1, modeFlags, noKeys, 'Redirects reads again.', markerHandler(false)),
+  command(
+    'asking',
+    1,
+    'fast @connection',
+    noKeys,
+    'Marks the client as cluster-aware.',
+    markerHandler(),
+  ),
 ];
