@@ -79,7 +79,10 @@ it('ends the doubt about an activity only with --had-no-effect', async () => {
 });
 
 it('shows and repairs instances in two groups, before and after they move', async () => {
-  const machines = orderMachines({ create: { order: true } });
+  const machines = orderMachines({
+    create: { order: true },
+    history: { order: { payloads: true } },
+  });
   const groups: Record<string, Group> = {};
   const neighbours = {
     execute: (group: string, command: unknown) => groups[group]!.execute(command),

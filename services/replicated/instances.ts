@@ -194,7 +194,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     context.wallMs = wallMs;
     context.getRoom = () => roomFor(context.store, this.memory);
     context.observer = this.#createObserver();
-    if (history !== false) context.history = new HistoryRecorder(context, history);
+    const showsPayloads = options.isSimulated === true || options.releases.isDevelopment;
+    if (history !== false) context.history = new HistoryRecorder(context, history, showsPayloads);
     const [workerFeed, diagnostics] = [this.#workerFeed, this.#diagnostics];
     const appliedUntilMs = (): number =>
       Math.max(context.logTimeMs, this.#log?.entryAt(this.#lastIndex + 1)?.stampMs ?? wallMs());

@@ -232,7 +232,7 @@ export interface InstanceDescription extends InstanceSummary {
 export interface HistoryEntry {
   readonly atMs: number;
   readonly cause: HistoryCause;
-  /** The event. If it is long, or `payloads` is off, it has only its type. */
+  /** The event. It has only its type, unless the history keeps `payloads` and it is short. */
   readonly event?: AdminEvent;
   /** The state after the step. */
   readonly value: ActiveStates;

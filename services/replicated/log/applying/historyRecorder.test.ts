@@ -1,7 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createMachine } from 'xstate';
+import { createCluster } from '../../../../actors/cluster.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { Histories, historyLimits } from '../../model/state/histories.js';
 import { pageIndexOf } from '../../model/state/shardMapping.js';
+import { definitionOf, replicate } from '../../replicate.js';
 import { orderMachines, TroubledOrders } from '../../testSupport/troubledOrders.fixture.js';
 import { HistoryRecorder, parseHistory } from './historyRecorder.js';
 
@@ -9,7 +14,7 @@ const a = { machine: 'order', key: 'a' };
 
 describe('a history', () => {
   it('has each step with its time, cause, event and resulting state', async () => {
-    const orders = new TroubledOrders();
+    const orders = new TroubledOrders({ history: { order: { payloads: true } } });
     orders.send('a', 'confirm', { by: 'ann' });
     orders.tick(10);
     expect(() => orders.send('a', 'crash')).toThrow('no plan');
@@ -48,10 +53,31 @@ describe('a history', () => {
       return (await orders.history('a')).map(({ event }) => event);
     };
     const type = 'note';
-    expect(await eventsWith({ entries: 2 })).toEqual([{ type, text: 'c\n' }, { type }]);
-    expect(await eventsWith({ entries: 2, payloads: false })).toEqual([{ type }, { type }]);
-    expect(await eventsWith({ entries: 1 })).toEqual([{ type }]);
+    expect(await eventsWith({ entries: 2, payloads: true })).toEqual([
+      { type, text: 'c\n' },
+      { type },
+    ]);
+    expect(await eventsWith({ entries: 2 })).toEqual([{ type }, { type }]);
+    expect(await eventsWith({ entries: 1, payloads: true })).toEqual([{ type }]);
   });
+
+  it.each([
+    ['by default', {}, false, { type: 'signUp' }],
+    ['if asked to', { user: { payloads: true } }, false, { type: 'signUp', password: 'secret' }],
+    ['in development', {}, true, { type: 'signUp', password: 'secret' }],
+  ])(
+    'of a real server keeps payloads or not, %s',
+    slow,
+    async (_, history, isDevelopment, event) => {
+      const machines = replicate({ user: createMachine({ on: { signUp: {} } }) }, { history });
+      definitionOf(machines).releases.isDevelopment = isDevelopment;
+      const cluster = await createCluster({ servers: 1, stateMachine: machines });
+      onTestFinished(() => cluster.stop());
+      await machines.actor(cluster, 'user', 'ann').execute({ type: 'signUp', password: 'secret' });
+      const found = await actorAdmin(cluster).history({ machine: 'user', key: 'ann' });
+      expect(found!.entries.at(-1)!.event).toEqual(event);
+    },
+  );
 
   it('changes no instance, and ends with its instance or when it is turned off', async () => {
     const [on, off] = [new TroubledOrders(), new TroubledOrders({ history: false })];

@@ -15,7 +15,10 @@ import { clipEvent, shortMessageOf, wholeEventJson } from '../../reads/listing/i
 export interface HistoryOptions {
   /** How many steps each instance keeps, from 1 to 1,000. Default: 20. */
   readonly entries?: number;
-  /** Whether to keep the fields of events, up to 1,000 characters each. Default: true. */
+  /**
+   * Whether to keep the fields of events, such as outputs, up to 1,000 characters for each event.
+   * Backups then hold them too. Default: only in a development server and in simulated clusters.
+   */
   readonly payloads?: boolean;
 }
 
@@ -62,11 +65,13 @@ export function validateHistory(history: HistoryByMachine, names: readonly strin
 export class HistoryRecorder {
   readonly #source: HistorySource;
   readonly #options: ReadonlyMap<string, HistoryOptions | false | undefined>;
+  readonly #hasPayloadsByDefault: boolean;
   /** Equal steps of one log entry, such as those of timers that are due together, share a line. */
   #last: RecordedLine | undefined;
 
-  constructor(source: HistorySource, options: HistoryByMachine) {
+  constructor(source: HistorySource, options: HistoryByMachine, hasPayloadsByDefault = false) {
     this.#source = source;
+    this.#hasPayloadsByDefault = hasPayloadsByDefault;
     this.#options = new Map(Object.entries(options));
   }
 
@@ -75,7 +80,8 @@ export class HistoryRecorder {
     const { store, logTimeMs: atMs } = this.#source;
     const options = this.#optionsOf(address);
     if (options === false) return;
-    const { entries = historyLimits.entriesDefault, payloads = true } = options;
+    const { entries = historyLimits.entriesDefault, payloads = this.#hasPayloadsByDefault } =
+      options;
     const state = step.state ?? headOf(store.get(address)!.text);
     const { histories } = store;
     const event = step.event ? eventJson(step.event, payloads) : undefined;
