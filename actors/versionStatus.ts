@@ -43,7 +43,10 @@ export interface VersionStatus extends ServerVersions {
   readonly canRemoveBefore?: boolean;
   /** Why this server's machines cannot take over, or why its automatic upgrade is refused. */
   readonly blockedBy?: string;
-  /** @internal Why the server must not count as ready, so that a rolling restart waits for it. */
+  /**
+   * @internal Why the server must not count as ready, so that a rolling restart waits for it.
+   * Anybody may read it, so it holds no key or value.
+   */
   readonly notReady?: string;
   /** @internal Whether a restart would run the machines on past entries. */
   readonly needsOldCode?: boolean;

@@ -283,9 +283,9 @@ it.each([
       const response = await cluster.http(0, '/ready');
       expect([response.status, await response.text()]).toEqual([
         503,
-        expect.stringContaining('of account in'),
+        expect.stringMatching(/instances: \d+ cannot continue; its log says why\n/u),
       ]);
-      expect(cluster.runs[0]!.output()).toContain('cannot take over');
+      expect(cluster.runs[0]!.output()).toMatch(/cannot take over.* of account in/u);
     });
     deployCount = 0;
     await deploy(['rename', 'version'], groups === 1 ? 'last' : 'first');

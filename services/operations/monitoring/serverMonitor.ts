@@ -133,7 +133,8 @@ export class ServerMonitor {
   #onEvent(event: RaftEvent): void {
     const counter = counterByEvent[event.type];
     if (counter !== undefined) this.#counts[counter]++;
-    if (event.type === 'failed') this.#stopReason = `has failed: ${event.error.message}`;
+    // Probes need no token, and the error's message may quote keys and values.
+    if (event.type === 'failed') this.#stopReason = 'has failed; its log says why';
     else if (event.type === 'removed') this.#stopReason = 'was removed from its cluster';
     else if (event.type === 'snapshotInstalled') this.#catchUp.restart();
   }

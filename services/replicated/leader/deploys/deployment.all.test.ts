@@ -70,7 +70,8 @@ it('a server with unfit machines is not ready, says why, and hands leadership ba
   await send('b', 'hold');
   const server = followers()[0]!;
   await deployment.deploy(withoutHeld, [server]);
-  expect(notReady(server)).toContain('1 of order in "held" ("b")');
+  expect(notReady(server)).toBe('cannot run the instances: 1 cannot continue; its log says why');
+  expect(deployment.statuses()[server]!.versions!.blockedBy).toContain('order in "held" ("b")');
   const { term } = deployment.leader;
   deployment.cluster.simulation.servers[leader()]!.actor!.transferLeadership(`s${server + 1}`);
   expect((await send('a', 'hold')).snapshot.value).toBe('held');

@@ -456,7 +456,7 @@ describe('a server with other charts', () => {
     for (const count of [1, 2]) {
       activate('old');
       expect(statusAfter(0).notReady).toContain('is checking');
-      expect(statusAfter(250).notReady).toContain('cannot take over 1 instance:');
+      expect(statusAfter(250).notReady).toMatch(/: 1 cannot continue; its log says why$/u);
       change();
       statusAfter(100);
       expect([tryInstance.mock.calls.length, onUnfit.mock.calls.length]).toEqual([

@@ -98,6 +98,8 @@ export class Deployment {
   #check: { readonly id: string; readonly fit: BackgroundCheck } | undefined;
   /** Why the instances do not fit, as of the latest pass of the check. */
   #obstacle: string | undefined;
+  /** How many instances did not fit in that pass. */
+  #unfitCount = 0;
   #hasWarned = false;
   /** The index of the latest entry that the server has come to; 0 before the first. */
   #index = 0;
@@ -171,7 +173,10 @@ export class Deployment {
       ...(this.#check?.fit.hasPassed && { fittedCharts: this.#check.id }),
     };
     if (this.#isSuperseded || (blockedBy === undefined && this.#check?.fit.hasResult)) return own;
-    const problem = blockedBy && `cannot run the instances: ${blockedBy}`;
+    // Probes need no token, and only the obstacle quotes keys and errors.
+    const isPrivate = blockedBy === this.#obstacle && this.#unfitCount > 0;
+    const reason = isPrivate ? `${this.#unfitCount} cannot continue; its log says why` : blockedBy;
+    const problem = blockedBy && `cannot run the instances: ${reason}`;
     return { ...own, notReady: problem ?? 'is checking the instances against its machines' };
   }
 
@@ -417,6 +422,7 @@ export class Deployment {
         this.#check?.fit === fit && this.#host.getStore() === store && this.#code === code,
       onPassEnded: () => {
         this.#obstacle = fit.refusalOf(code.version)?.replaceAll('\n', ' ');
+        this.#unfitCount = Object.values(fit.findings().unfit).reduce((sum, n) => sum + n, 0);
         this.#warn();
       },
     });

@@ -486,7 +486,7 @@ describe('a deploy', () => {
     await run('c hello', 'p go');
     await deployment.deploy(converting({ child: { input: String } }));
     await deployment.deploy(replicate(machines, { version: 3 }));
-    expect(deployment.leader.versions?.notReady).toMatch('keep input');
+    expect(deployment.leader.versions?.blockedBy).toMatch('keep input');
   });
 
   it('must convert an output that waits for a failed parent', async () => {
@@ -503,7 +503,7 @@ describe('a deploy', () => {
     const next = replicate(machines, { version: 3 });
     expect(await unfitFor(next)).toMatchObject([{ key: 'p' }]);
     await deployment.deploy(next);
-    expect(deployment.leader.versions?.notReady).toMatch('keep actors.job.output');
+    expect(deployment.leader.versions?.blockedBy).toMatch('keep actors.job.output');
   });
 
   it('is refused if an activity replaces a running child', async () => {
@@ -512,14 +512,14 @@ describe('a deploy', () => {
     await deployment.deploy(
       replicate({ parent: parentWith({ src: activity(async () => {}) }), child }),
     );
-    expect(deployment.leader.versions?.notReady).toMatch('another kind of logic');
+    expect(deployment.leader.versions?.blockedBy).toMatch('another kind of logic');
   });
 
   it('is refused if it starts a child while the group is at an earlier level', async () => {
     const { run, deployment, parentWith, child } = await start(null as never, 6);
     await run('p go');
     await deployment.deploy(atLevel(6, replicate({ parent: parentWith({}), child })));
-    expect(deployment.leader.versions?.notReady).toMatch('needs feature level 7');
+    expect(deployment.leader.versions?.blockedBy).toMatch('needs feature level 7');
   });
 });
 

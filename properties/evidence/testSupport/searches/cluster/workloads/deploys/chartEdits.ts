@@ -348,7 +348,10 @@ export function chartEditWorkload(dice: Dice): Workload {
     } else if (unfit.length > 0) {
       const targets = ids.slice(0, world.dice.between(1, ids.length));
       await install(second, targets);
-      const isBlocked = (id: number) => unfit.every((key) => statusOf(id).notReady?.includes(key));
+      const isBlocked = (id: number): boolean => {
+        const { notReady, blockedBy } = statusOf(id);
+        return notReady !== undefined && unfit.every((key) => blockedBy?.includes(key));
+      };
       await until(world, () => targets.every(isBlocked), 'a server names the unfit instances');
       const blocked = (await waitsOf('server')).map(({ text }) => text.split(' ')[0]);
       checkEqual(
