@@ -364,7 +364,6 @@ describe('time, randomness and I/O', () => {
     'actors/xstateVersion.ts',
     // The steps of these machines get log time from `Date`.
     'properties/evidence/testSupport/actorProbes/peers/messagingMachines.ts',
-    'services/replicated/leader/activities/reportActionError.ts',
     'actors/basics/warnings.ts',
     'services/replicated/model/packing/platformBuffer.ts',
     'services/replicated/log/legacy/nondeterminismGuards.ts',

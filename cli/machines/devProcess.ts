@@ -36,7 +36,7 @@ export type DevReport =
 export async function runDevModule(file: string, options: DevOptions): Promise<void> {
   let serving: Promise<DevServer | undefined> = Promise.resolve(undefined);
   const exit = () => void serving.then((server) => server?.stop()).finally(() => process.exit());
-  logStrayRejections(console.error);
+  logStrayRejections();
   process.on('disconnect', exit).on('SIGHUP', exit);
   try {
     const module = await loadMachinesModule(file);

@@ -37,7 +37,7 @@ export async function runWorker(file: string, flags: WorkerFlags): Promise<void>
   } catch (error) {
     throw badInput(`--${(error as Error).message.replace('Ms:', '-ms:')}`, error);
   }
-  logStrayRejections(console.error);
+  logStrayRejections();
   const http = new HttpPort('worker');
   if (flags.http !== undefined) await http.listen(flags.http);
   await work(file, flags, http).finally(() => http.close());

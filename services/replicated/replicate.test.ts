@@ -155,6 +155,8 @@ describe('the options', () => {
     const machines = replicate({ m: createMachine({ entry }) }, { effects: 'leader' });
     new InstantGroup(machines).send('k', 'go');
     await Promise.resolve();
-    expect(print.mock.calls).toEqual([['An action of m/k threw:', error]]);
+    expect(print.mock.calls).toEqual([
+      [expect.stringMatching(/^raftchart: an action of m\/k threw: Error: no; at .*$/u)],
+    ]);
   });
 });

@@ -27,12 +27,8 @@ export class MachinesApp {
   }
 
   /** Loads the module, and opens the web port. Rejects with a `CliError`. */
-  static async load(
-    file: string,
-    web: Address | undefined,
-    log: (line: string) => void,
-  ): Promise<MachinesApp> {
-    logStrayRejections(log);
+  static async load(file: string, web: Address | undefined): Promise<MachinesApp> {
+    logStrayRejections();
     const app = new MachinesApp(await loadMachinesModule(file));
     if (web === undefined) return app;
     if (typeof app.#module.access?.authorize !== 'function')

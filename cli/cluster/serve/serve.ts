@@ -1,6 +1,7 @@
 /** `raftchart serve`: runs one server of a cluster in this process until it is stopped. */
 import process from 'node:process';
 import { promisify } from 'node:util';
+import { setProcessLog } from '../../../actors/basics/warnings.js';
 import { ownFeatureLevel, ownRelease } from '../../../actors/capabilities.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
@@ -199,9 +200,8 @@ function releaseText({ holdLevel = ownFeatureLevel }: ServeOptions): string {
 async function loadServerFactory(options: ServeOptions, processContext: ProcessContext) {
   if (options.machines !== undefined) {
     const { MachinesApp } = await import('./machinesApp.js');
-    processContext.app = await MachinesApp.load(options.machines, options.web, (line) =>
-      processContext.log('error', line),
-    );
+    setProcessLog((line, level) => processContext.log(level, line));
+    processContext.app = await MachinesApp.load(options.machines, options.web);
   }
   return serverFactory(options, processContext);
 }

@@ -23,6 +23,13 @@ function setUp(options: Partial<LoggerOptions> = {}) {
 }
 
 describe('a logger', () => {
+  it('escapes the line separators that JSON allows', () => {
+    const { lines, log } = setUp({ format: 'json' });
+    log('a\u2028b\u0085');
+    expect(lines[0]).toContain('"a\\u2028b\\u0085"');
+    expect(JSON.parse(lines[0]!).message).toBe('a\u2028b\u0085');
+  });
+
   it.each([
     ['text', 'T warn server s1 of cluster main/2: s2: a\\nb\\u001b'],
     ['plain', 'server s1 of cluster main/2: s2: a\\nb\\u001b'],

@@ -96,10 +96,9 @@ export class Logger {
     const time = this.#options.time();
     if (format === 'json') {
       const fields = { time, level, server, group, about, message };
-      return write(
-        JSON.stringify(suppressedCount === 0 ? fields : { ...fields, suppressed: suppressedCount }),
-        record,
-      );
+      const all = suppressedCount === 0 ? fields : { ...fields, suppressed: suppressedCount };
+      // JSON leaves some characters as they are that terminals and parsers take for a line end.
+      return write(escapeControlCharacters(JSON.stringify(all)), record);
     }
     const subject = about === undefined ? '' : `${about}: `;
     const summary =

@@ -1,7 +1,8 @@
 /** Runs side effects outside any caller's async context, and names them if they leave an error. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
+import { printError } from '../../../actors/basics/warnings.js';
 import { inCleanScope } from '../../../actors/time/nodeAsyncScope.js';
-import { logRejection, setRejectionLog } from './nodeStepPromises.js';
+import { logRejection } from './nodeStepPromises.js';
 
 /** The symbol is registered, because a command may load a module that has its own raftchart. */
 const ownersKey = Symbol.for('raftchart.effectOwners');
@@ -18,14 +19,14 @@ export function runDetached<T>(run: () => T, owner?: string): T {
  * other one is treated as before. Also names the activity or action that an uncaught exception
  * comes from. Only the first call in a process has an effect.
  */
-export function logStrayRejections(log: (line: string) => void): void {
+export function logStrayRejections(): void {
   if (globals[ownersKey] !== undefined) return;
-  setRejectionLog(log);
   const hooks = process.getBuiltinModule('node:async_hooks');
   const owners = (globals[ownersKey] = new hooks.AsyncLocalStorage<string>());
   process.on('uncaughtExceptionMonitor', () => {
     const owner = owners.getStore();
-    if (owner !== undefined) log(`${owner} threw in a callback, and nothing caught the error`);
+    if (owner !== undefined)
+      printError(`${owner} threw in a callback, and nothing caught the error`);
   });
   // Node calls this listener in the context of the rejected promise.
   process.on('unhandledRejection', (reason) => {

@@ -11,7 +11,7 @@ function setUp() {
   nowMs += 1_000;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   const lines: string[] = [];
-  vi.stubGlobal(Symbol.for('raftchart.rejectionLog'), (line: string) => lines.push(line));
+  vi.stubGlobal(Symbol.for('raftchart.processLog'), (line: string) => lines.push(line));
   onTestFinished(() => {
     vi.restoreAllMocks();
     vi.unstubAllGlobals();

@@ -10,7 +10,7 @@
  * Limits: the callback of a timer or of I/O is no continuation, and the hook misses a promise on a
  * full stack. Only Node has the hooks.
  */
-import { oneLine } from '../../../actors/basics/sanitizeText.js';
+import { printError } from '../../../actors/basics/warnings.js';
 import { running } from './stepContext.js';
 
 type Hooks = typeof import('node:v8').promiseHooks;
@@ -38,8 +38,6 @@ const handled = new WeakSet<object>();
 let loggedMs = Number.NEGATIVE_INFINITY;
 
 /** The symbol is registered, because a command may load a module that has its own raftchart. */
-const logKey = Symbol.for('raftchart.rejectionLog');
-const globals = globalThis as { [logKey]?: (line: string) => void };
 
 /** Call it whenever a step begins or ends. `isOn` says whether steps may run from then on. */
 export function watchPromises(isOn: boolean): void {
@@ -99,14 +97,8 @@ function logThrottled(owner: string, reason: unknown): void {
   logRejection(`a step of ${owner}`, reason);
 }
 
-/** Sends the lines of {@link logRejection} to `log` instead of the console. */
-export function setRejectionLog(log: (line: string) => void): void {
-  globals[logKey] = log;
-}
-
 export function logRejection(owner: string, reason: unknown): void {
   const { inspect } = process.getBuiltinModule('node:util');
   const lines = inspect(reason, { depth: 0, customInspect: false }).split(/\n\s*/u, 3);
-  const log = globals[logKey] ?? console.error;
-  log(oneLine(`${owner} did not await a promise that rejected: ${lines.join('; ')}`, 2_000));
+  printError(`${owner} did not await a promise that rejected: ${lines.join('; ')}`);
 }

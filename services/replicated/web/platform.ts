@@ -42,7 +42,7 @@ export function randomBytes(count: number): Uint8Array {
   return platform.crypto.getRandomValues(new Uint8Array(count));
 }
 
-export function logError(error: unknown): void {
+function logError(error: unknown): void {
   platform.console.error('raftchart/web:', error);
 }
 

@@ -23,6 +23,7 @@
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
  */
 
+import { printThrown } from '../../../actors/basics/warnings.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import { fetchExchange } from '../../operations/http/fetchExchange.js';
@@ -34,7 +35,7 @@ import {
 } from '../../operations/http/nodeExchange.js';
 import type { ActorConnection } from '../client/followChanges.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
-import { logError, notify } from './platform.js';
+import { notify } from './platform.js';
 import type { AccessRules } from './server/access.js';
 import { ActorService } from './server/actorService.js';
 import { defaultLimits, HttpEndpoint, type WebLimits } from './server/httpEndpoint.js';
@@ -136,7 +137,11 @@ export function createEndpoint<Ms extends MachinesByName, User>(
   if (typeof machines?.actor !== 'function' || typeof connection?.watch !== 'function') {
     throw new TypeError('expected the result of replicate(), and a server, a cluster or a client');
   }
-  const { origins = [], onError = logError, clock = connection.clock ?? systemClock() } = options;
+  const {
+    origins = [],
+    onError = printWebError,
+    clock = connection.clock ?? systemClock(),
+  } = options;
   assertKnownOptions('createWebHandler: limits', options.limits, defaultLimits);
   const limits = { ...defaultLimits, ...options.limits };
   for (const [name, value] of Object.entries(limits)) {
@@ -156,4 +161,8 @@ export function createEndpoint<Ms extends MachinesByName, User>(
     report,
   );
   return new HttpEndpoint({ service, clock, limits, origins, onError: report });
+}
+
+function printWebError(error: unknown): void {
+  printThrown('the web handler failed', error);
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyActorLogic, fromCallback, fromPromise } from 'xstate';
+import { setProcessLog } from '../../../../actors/basics/warnings.js';
 import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { abortMessages } from '../../model/abortReason.js';
@@ -331,7 +332,7 @@ it('an event for an actor in the input is packed only once', () => {
 });
 
 it('a stray rejection is logged if a side effect has caused it, and is otherwise fatal', () => {
-  const keys = ['effectOwners', 'rejectionLog'].map((name) => Symbol.for(`raftchart.${name}`));
+  const keys = ['effectOwners', 'processLog'].map((name) => Symbol.for(`raftchart.${name}`));
   const saved = Object.fromEntries(keys.map((key) => [key, Reflect.get(globalThis, key)]));
   const [on, count] = [
     vi.spyOn(process, 'on').mockReturnThis(),
@@ -344,7 +345,9 @@ it('a stray rejection is logged if a side effect has caused it, and is otherwise
     for (const spy of [on, count]) spy.mockRestore();
   });
   const log = vi.fn();
-  for (const each of [log, () => {}]) logStrayRejections(each);
+  setProcessLog((line) => log(line));
+  logStrayRejections();
+  logStrayRejections();
   const reject = () => on.mock.calls[1]![1](new Error('stray'));
   runDetached(reject, 'the owner');
   runDetached(() => runDetached(reject), 'an outer owner');

@@ -3,6 +3,7 @@
 import path from 'node:path';
 import process from 'node:process';
 import { copyValue } from '../../../../actors/basics/copyValue.js';
+import { oneLine } from '../../../../actors/basics/sanitizeText.js';
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
 import { flushSenders } from '../../../../actors/client/busySenders.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
@@ -201,7 +202,7 @@ class ReloadingServer implements DevServer {
 function logProblems(server: DevStore['server']): void {
   const logger = new EventLogger(
     () => performance.now(),
-    (line, level) => (level === 'warn' || level === 'error') && console.error(line),
+    (line, level) => (level === 'warn' || level === 'error') && console.error(oneLine(line, 4_000)),
   );
   server.events$.subscribe((event) => {
     if (event.type !== 'stalled') logger.onEvent(event);

@@ -126,7 +126,7 @@ describe('a rejected message', () => {
     log.send({ type: 'postAndEnd' }, 0, 'c');
     log.commit();
     await Promise.resolve();
-    expect(print).toHaveBeenCalledWith(expect.any(String), thrown);
+    expect(print).toHaveBeenCalledWith(expect.stringContaining(thrown.message));
   });
 
   it('is reported by the leader if its sender has ended or is forgotten', () => {
