@@ -10,6 +10,9 @@ export interface LogOptions extends Pick<LoggerOptions, 'format' | 'level'> {
   readonly write?: LoggerOptions['write'] | undefined;
 }
 
+/** For each Raft server that prints its problems by default, the function that ends this. */
+const defaultLogs = new WeakMap<object, () => void>();
+
 /** Creates a logger on Node's clock. Its timer does not keep the process alive. */
 export function nodeLogger(options: LogOptions & Pick<LoggerOptions, 'sourceOf'>): Logger {
   const { write = (line) => process.stderr.write(`${line}\n`) } = options;
@@ -30,6 +33,7 @@ const knownLogOptions: KnownOptions<LogOptions> = { write: true, format: true, l
 /**
  * Logs role changes and the events that need attention, as `raftchart serve` does. Accepts a
  * server, a cluster, a key-value server, or a list of them. Returns a function that stops logging.
+ * For a server of `serveMachines`, this replaces its default log of warnings and errors.
  *
  * @example
  * ```ts
@@ -50,6 +54,7 @@ export function logEvents(servers: Monitorable, options: LogOptions = {}): () =>
   const log = (record: LogRecord) => isStopped || logger.log(record);
   for (const [target, name] of serversOf(servers)) {
     const source = sourceOf(target, name);
+    for (const { actor } of source.servers()) defaultLogs.get(actor)?.();
     for (const server of source.servers()) logStateChanges(server, log);
     if (source.onLog === undefined) for (const server of source.servers()) logNotices(server, log);
     else source.onLog(log);
@@ -58,6 +63,13 @@ export function logEvents(servers: Monitorable, options: LogOptions = {}): () =>
     isStopped = true;
     logger.flush();
   };
+}
+
+/** Prints a server's warnings and errors, until `logEvents` or the returned function is called. */
+export function logByDefault(server: Monitorable): () => void {
+  const stop = logEvents(server, { level: 'warn', write: (line) => console.error(line) });
+  for (const { actor } of sourceOf(server).servers()) defaultLogs.set(actor, stop);
+  return stop;
 }
 
 type Log = (record: LogRecord) => unknown;

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { createMachine } from 'xstate';
+import { assign, createMachine } from 'xstate';
 import { bootstrapServer } from '../../../actors/bootstrap.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
@@ -17,6 +17,7 @@ import {
   markGroupRemoved,
   removedGroupText,
 } from '../../host/nodeRemovedGroups.js';
+import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';
 import { claimFolder, writeMachinesMarker } from './nodeMachinesFolder.js';
@@ -134,4 +135,20 @@ it.each([
   emit(error);
   expect(await server.stopped.catch((thrown: unknown) => thrown)).toBe(error);
   expect(server.status().role).toBe('stopped');
+});
+
+it.each([false, true])('a failure is logged once; logEvents: %s', slow, async (isCalled) => {
+  const [printed, written]: [string[], string[]] = [[], []];
+  const print = vi.spyOn(console, 'error').mockImplementation((line) => void printed.push(line));
+  onTestFinished(() => print.mockRestore());
+  const after = { 1: { actions: assign(() => JSON.parse('{')) } };
+  const machines = replicate({ job: createMachine({ after }) });
+  const { server } = await localServer(machines);
+  if (isCalled) logEvents(server, { write: (line) => written.push(line) });
+  await machines.actor(server, 'job', 'k').start(patient);
+  const countIn = (lines: string[]) => lines.filter((it) => it.includes('k of job failed')).length;
+  await eventually(() =>
+    expect([printed, written].map(countIn)).toEqual(isCalled ? [0, 1] : [1, 0]),
+  );
+  expect(printed.filter((line) => line.includes(' info '))).toEqual([]);
 });

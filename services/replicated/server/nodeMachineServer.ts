@@ -28,9 +28,11 @@ const noListener: ClientListener = {
   close: () => {},
 };
 
+/** `startLogging` is called before the process starts, and returns the function that ends it. */
 export async function startMachineServer(
   machines: Replicated<any>,
   options: ServeMachinesOptions,
+  startLogging: (process: MachineProcess) => () => void = () => () => {},
 ): Promise<MachineServer & HasMonitoredSource> {
   const { folder, adminPort = options.redisPort } = options;
   const redisTls = options.adminTls ?? options.redisTls;
@@ -64,17 +66,22 @@ export async function startMachineServer(
     const problem = markGroupRemoved(name, group.folder);
     if (problem !== undefined) console.error(problem);
   });
+  const stopLogging = startLogging(process);
   await promisify((done: (error: Error | undefined) => void) => process.start(done))();
-  return serverOf(process);
+  return serverOf(process, stopLogging);
 }
 
-function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
+function serverOf(
+  process: MachineProcess,
+  stopLogging: () => void,
+): MachineServer & HasMonitoredSource {
   const { connection } = process;
   let stopping: Promise<void> | undefined;
   let onStopped = (): void => {};
   const stopped = new Promise<void>((resolve, reject) => {
     onStopped = resolve;
-    const stopAtOnce = () => (stopping = new Promise<void>((done) => process.stop(done)));
+    const stopAtOnce = () =>
+      (stopping = new Promise<void>((done) => process.stop(done)).then(stopLogging));
     process.onFailure((error) => void stopAtOnce().then(() => reject(error)));
     process.onRemoval(() => void stopAtOnce().then(resolve));
   });
@@ -82,7 +89,9 @@ function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
     // A server that does not lead, or has no successor, fails the transfer at once.
     stopping ??= new Promise<void>((resolve) =>
       process.drainActivities(() => process.transfer(undefined, () => process.stop(resolve))),
-    ).then(onStopped);
+    )
+      .then(stopLogging)
+      .then(onStopped);
     return stopping;
   };
   const stop = (): Promise<void> =>

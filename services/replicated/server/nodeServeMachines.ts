@@ -1,6 +1,7 @@
 /** `serveMachines`: the library form of `raftchart serve --machines`. */
 
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
+import { logByDefault } from '../../operations/monitoring/nodeLogging.js';
 import type { Replicated } from '../replicate.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
 
@@ -34,7 +35,8 @@ const knownOptions: KnownOptions<ServeMachinesOptions> = {
 };
 
 /**
- * Starts one server of a cluster that hosts the machines, in one group or several.
+ * Starts one server of a cluster that hosts the machines, in one group or several. It prints its
+ * warnings and errors, unless you call `logEvents` for it.
  *
  * @example
  * ```ts
@@ -60,5 +62,9 @@ export async function serveMachines(
 ): Promise<MachineServer> {
   assertKnownOptions('serveMachines', options, knownOptions);
   // A program that only imports `raftchart/node` does not pay for loading the process.
-  return (await import('./nodeMachineServer.js')).startMachineServer(machines, options);
+  return (await import('./nodeMachineServer.js')).startMachineServer(
+    machines,
+    options,
+    logByDefault,
+  );
 }
