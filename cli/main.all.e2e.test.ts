@@ -3,6 +3,7 @@ import process from 'node:process';
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../actors/cluster.js';
+import { eventually } from '../properties/evidence/testSupport/eventually.js';
 import { backupToFile } from '../services/operations/backup/nodeBackupFile.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { mainPath } from './testSupport/commandRun.fixture.js';

@@ -7,6 +7,7 @@ import { addErrorLocation } from '../services/loading/nodeErrorLocation.js';
 import { type Actions, actions } from './actions.js';
 import { CliError } from './cliError.js';
 import { program } from './program.js';
+import { timeLeftForHandlersMs } from './terminal/moduleHandlers.js';
 
 const exitCodes = { failed: 1, badUsage: 2 } as const;
 
@@ -19,15 +20,21 @@ const waitingNotice =
   'raftchart: the output is complete, but your module still has a timer or a connection; ' +
   'to exit without waiting for it, pass --force-exit';
 
-/** Exits after a command, because a user's module may have started timers or sockets. */
-async function exitAfter(command: Promise<void>, graceMs = drainMs): Promise<void> {
+/**
+ * Exits after a command, because a user's module may have started timers or sockets. A command with
+ * `--drain-ms` waits only for the module's own signal handlers, and only for the rest of that time.
+ */
+async function exitAfter(
+  command: Promise<void>,
+  flags?: { readonly drainMs: number },
+): Promise<void> {
   // The filters of MapReduce replace `process.stdout` once they are loaded.
   const { stdout, stderr } = process;
   await command.catch(reportError);
-  const notice = graceMs > 0 && !process.exitCode ? forcedExitNotice : '';
+  const notice = flags === undefined && !process.exitCode ? forcedExitNotice : '';
   // The callbacks let a pipe take the last lines first.
   const exit = (): unknown => stdout.write('', () => stderr.write(notice, () => process.exit()));
-  setTimeout(exit, graceMs).unref();
+  setTimeout(exit, flags === undefined ? drainMs : timeLeftForHandlersMs(flags.drainMs)).unref();
 }
 
 /** Lets a user's module finish its work after a command, and explains a long wait. */
@@ -45,9 +52,11 @@ const exitingActions: Partial<Actions> = {
   runFilter: (type, options) =>
     (options.forceExit ? exitAfter : waitAfter)(actions.runFilter(type, options)),
   // These have waited for their activities, and one that they have given up must not continue.
-  runWorker: (file, flags) => exitAfter(actions.runWorker(file, flags), 0),
+  runWorker: (file, flags) => exitAfter(actions.runWorker(file, flags), flags),
   serve: (options) =>
-    options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options), 0),
+    options.machines === undefined
+      ? actions.serve(options)
+      : exitAfter(actions.serve(options), options),
 };
 
 /** Reads the version from package.json, relative to this module's build in dist/cli. */

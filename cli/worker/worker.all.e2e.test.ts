@@ -116,3 +116,22 @@ it('a worker answers probes, and dev reports it after an edit of an imported fil
   dev.signalGroup('SIGINT');
   await outputOf(dev);
 });
+
+it.each([
+  ['let a handler of the module finish', 'process.once', 600_000, true],
+  ['end such a handler at --drain-ms', 'setInterval(() => {}, 1e6); process.once', 0, undefined],
+  ['do not wait for a module without one', 'setInterval(() => {}, 1e6); void', 600_000, false],
+])('on SIGTERM, worker and serve %s', async (_, listen, drainMs, isFlushed) => {
+  const handler = `${listen}('SIGTERM', () => setTimeout(() => console.log('flushed'), 500));`;
+  const project = projectWith({ 'machines.js': source + handler });
+  const env = { RAFTCHART_DRAIN_MS: String(drainMs) };
+  const { layout, runs } = await machineCluster(project, 1, { env });
+  const flags = [`--servers=${layout.members.join()}`, `--drain-ms=${drainMs}`];
+  const worker = project.run('worker', 'machines.js', ...flags);
+  await worker.printed(/runs the activities/u);
+  for (const run of [worker, ...runs]) {
+    run.signal('SIGTERM');
+    const output = await outputOf(run);
+    if (isFlushed !== undefined) expect(output.includes('flushed')).toBe(isFlushed);
+  }
+});

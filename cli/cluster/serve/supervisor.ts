@@ -13,6 +13,7 @@ import type {
   LogRecord,
 } from '../../../services/operations/monitoring/logger.js';
 import { nodeLogger } from '../../../services/operations/monitoring/nodeLogging.js';
+import { noteStopSignal } from '../../terminal/moduleHandlers.js';
 import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** How a server stops: `handOver` transfers leadership first, and `now` does not. */
@@ -89,6 +90,7 @@ export function terminalSupervisor(
     onStopRequest(stop) {
       let firstSignalMs: number | undefined;
       const onSignal = (signal: NodeJS.Signals): void => {
+        noteStopSignal(signal);
         firstSignalMs ??= performance.now();
         if (performance.now() - firstSignalMs < duplicateSignalWindowMs)
           return stop('handOver', `it received ${signal}`);
