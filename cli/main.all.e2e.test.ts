@@ -3,7 +3,6 @@ import process from 'node:process';
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../actors/cluster.js';
-import { eventually } from '../properties/evidence/testSupport/eventually.js';
 import { backupToFile } from '../services/operations/backup/nodeBackupFile.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { mainPath } from './testSupport/commandRun.fixture.js';
@@ -63,3 +62,18 @@ it.each([
     expect(await run('cat errors.txt')).toMatch(errors);
   },
 );
+
+it.skipIf(process.platform === 'win32').each([
+  ['a file that takes all of it', 'HELP > out', 0, /^$/u],
+  [
+    'a file that takes only a part',
+    'ulimit -f 1; HELP > out',
+    1,
+    /cannot write the output: EFBIG/u,
+  ],
+  ['a closed pipe', '{ HELP || echo failed >&2; } | true', 0, /^$/u],
+])('a command reports the fate of its output into %s', async (_, line, exitCode, errors) => {
+  const help = `"${process.execPath}" "${mainPath}" serve --help`;
+  const run = projectWith({}).runLine(line.replace('HELP', help), {});
+  expect(await outputOf(run, exitCode)).toMatch(errors);
+});

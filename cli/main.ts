@@ -7,6 +7,7 @@ import { addErrorLocation } from '../services/loading/nodeErrorLocation.js';
 import { type Actions, actions } from './actions.js';
 import { CliError } from './cliError.js';
 import { program } from './program.js';
+import { checkOutput } from './terminal/checkOutput.js';
 import { timeLeftForHandlersMs } from './terminal/moduleHandlers.js';
 
 const exitCodes = { failed: 1, badUsage: 2 } as const;
@@ -95,8 +96,7 @@ function asCliError(error: unknown): CliError | undefined {
 }
 
 function main(): void {
-  // Ignores EPIPE, so that a server keeps running after the process that reads its output exits.
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+  checkOutput();
   process.on('uncaughtException', (error) => {
     reportError(error);
     process.exit();

@@ -12,6 +12,9 @@ async function run() {
   // Scripts and package managers ask for the version often, and it needs neither build nor parser.
   if (process.argv.length === 3 && process.argv[2] === '--version') {
     const text = readFileSync(new URL('../package.json', import.meta.url), 'utf8');
+    process.stdout.on('error', (error) => {
+      if (error.code !== 'EPIPE') process.exitCode = 1;
+    });
     console.log(JSON.parse(text).version);
     return;
   }

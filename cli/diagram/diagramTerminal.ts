@@ -8,7 +8,7 @@ export function printNote(text: string): void {
   process.stderr.write(`raftchart: ${oneLine(text, noteCharsMax)}\n`);
 }
 
-/** Ignores write errors: the program that reads the output may have closed the pipe. */
+/** Never rejects: `checkOutput` turns a failed write into the exit code. */
 export function print(content: string | Uint8Array): Promise<void> {
   return new Promise((resolve) => void process.stdout.write(content, () => resolve()));
 }
