@@ -87,6 +87,11 @@ describe('the files', () => {
     expect(output).not.toContain('raftchart.service');
   });
 
+  it('make systemd restart the server after every exit', () => {
+    const settings = deployText('raftchart.service').match(/^(?:Restart|StartLimit).*/gmu);
+    expect(settings).toEqual(['StartLimitIntervalSec=0', 'Restart=always', 'RestartSec=2']);
+  });
+
   it('pass docker compose config', needs('docker-compose'), () => {
     const output = runTool(['docker-compose', '--file', 'compose.yaml', 'config']);
     expect(Object.keys(parse(output).services)).toEqual(['s1', 's2', 's3']);
