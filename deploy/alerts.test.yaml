@@ -21,6 +21,8 @@ tests:
         values: 1x28 0 1
       - series: up{job="raftchart",instance="b"}
         values: 1x30
+      - series: up{job="kubernetes-pods",app_kubernetes_io_name="shop",instance="c"}
+        values: 0x30
     promql_expr_test:
       - expr: count(ALERTS{alertname="RaftchartServerDown",alertstate="firing"})
         eval_time: 30m
@@ -28,10 +30,12 @@ tests:
   - name: RaftchartAllServersDown fires
     interval: 1m
     input_series:
-      - series: up{job="raftchart",instance="a"}
+      - series: up{job="kubernetes-pods",app_kubernetes_io_name="raftchart",instance="a"}
         values: 0x30
-      - series: up{job="raftchart",instance="b"}
+      - series: up{job="kubernetes-pods",app_kubernetes_io_name="raftchart",instance="b"}
         values: 0x30
+      - series: up{job="kubernetes-pods",app_kubernetes_io_name="shop",instance="c"}
+        values: 1x30
     promql_expr_test:
       - expr: count(ALERTS{alertname="RaftchartAllServersDown",alertstate="firing"})
         eval_time: 30m
@@ -63,7 +67,7 @@ tests:
     input_series:
       - series: up{job="raftchart",instance="a"}
         values: 1x9 stale
-      - series: up{job="raftchart",instance="b"}
+      - series: up{job="kubernetes-pods",app_kubernetes_io_name="raftchart",instance="b"}
         values: 1x30
     promql_expr_test:
       - expr: count(ALERTS{alertname="RaftchartNoTargets",alertstate="firing"})

@@ -1,24 +1,25 @@
-# Alert rules for Prometheus. They expect a scrape job whose name contains "raftchart", and one
-# cluster of each name in a job and namespace. "runbook" is a section of the manual.
+# Alert rules for Prometheus. They expect a scrape job whose name contains "raftchart", or the
+# pod label of kubernetes.yaml, and one cluster of each name in a job and namespace. "runbook" is a
+# section of the manual.
 groups:
   - name: raftchart
     rules:
       - alert: RaftchartServerDown
-        expr: up{job=~".*raftchart.*"} == 0
+        expr: (up{job=~".*raftchart.*"} or up{app_kubernetes_io_name="raftchart"}) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           runbook: docs/2-guides/operations/troubleshooting.md#a-server-is-down
       - alert: RaftchartAllServersDown
-        expr: max by (job, namespace) (up{job=~".*raftchart.*"}) == 0
+        expr: max by (job, namespace) (up{job=~".*raftchart.*"} or up{app_kubernetes_io_name="raftchart"}) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "No server of {{ $labels.job }} answers"
           runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       - alert: RaftchartNoTargets
-        expr: absent(up{job=~".*raftchart.*"})
+        expr: absent(up{job=~".*raftchart.*"} or up{app_kubernetes_io_name="raftchart"})
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -65,6 +65,15 @@ describe('the alert rules and the dashboard', () => {
     }
   });
 
+  it('find the pods of kubernetes.yaml in a job of any name', () => {
+    const name = statefulSet().spec.template.metadata.labels['app.kubernetes.io/name'];
+    const ofTargets = [...rules.map(({ expr }) => expr), ...queries].filter((it) =>
+      /\bup\{/u.test(it),
+    );
+    expect(ofTargets).toHaveLength(4);
+    for (const query of ofTargets) expect(query).toContain(`app_kubernetes_io_name="${name}"`);
+  });
+
   it('pass promtool test rules', needs('promtool'), () => {
     expect(runTool(['promtool', 'test', 'rules', 'alerts.test.yaml'])).toContain('SUCCESS');
   });
