@@ -326,7 +326,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       onRejection: (address, event, error) =>
         this.#leaderTasks && this.#diagnostics.reportRejection(address, event, error),
       onTracedStep: (step) =>
-        this.#leaderTasks && traceStep(step, this.#leaderTasks.leaderContext.clock),
+        this.#leaderTasks &&
+        traceStep(step, this.#leaderTasks.leaderContext.clock, this.#options.releases.all()),
       onSideEffects: (draft) => this.#leaderTasks?.runSideEffects(draft),
       onUndelivered: (sender, error) => this.#leaderTasks?.reportUndelivered(sender, error),
       onDeadLetter: (receiver, event, error) =>

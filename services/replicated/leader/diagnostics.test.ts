@@ -8,6 +8,7 @@ import { traceStep } from '../log/applying/stepSpans.js';
 import { shardOf } from '../log/sharding/shardsOfRequest.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import { activeTrace } from '../model/tracing.js';
+import { definitionOf, replicate } from '../replicate.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
 import { Diagnostics } from './diagnostics.js';
@@ -106,12 +107,17 @@ it('warns of work that waits for memory once in 10 s', () => {
 });
 
 it.each([
-  ['paid', 'paid', []],
-  [{ a: 'b' }, '{"a":"b"}', []],
-  [new Error('no'), undefined, [[{ code: 2, message: 'no' }]]],
-])('the span of a step to %j has its state or its error', (outcome, state, statuses) => {
+  ['paid', 'go', 'm go', 'paid', []],
+  [{ a: 'b' }, 'go', 'm go', '{"a":"b"}', []],
+  [new Error('no'), 'go', 'm go', undefined, [[{ code: 2, message: 'no' }]]],
+  ['paid', 'xstate.done.actor.job-17', 'm xstate.done.actor', 'paid', []],
+  ['paid', 'typed-by-a-client', 'm *', 'paid', []],
+])('the span of a step to %j on %s is named %s', (outcome, type, spanName, state, statuses) => {
   const spanContext = () => ({ traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: 1 });
-  const [clock, span] = [new ManualClock(), { spanContext, setStatus: vi.fn(), end: vi.fn() }];
+  const [clock, span] = [
+    new ManualClock(),
+    { spanContext, setAttribute: vi.fn(), setStatus: vi.fn(), end: vi.fn() },
+  ];
   const startSpan = vi.fn().mockReturnValue(span);
   vi.stubGlobal(Symbol.for('opentelemetry.js.api.1'), {
     context: {
@@ -124,17 +130,24 @@ it.each([
   });
   onTestFinished(() => void vi.unstubAllGlobals());
   traceStep(
-    { ...activeTrace()!, address: 'm/k', cause: 'start', event: { type: 'go' }, outcome },
+    { ...activeTrace()!, address: 'm/k', cause: 'start', event: { type }, outcome },
     clock,
+    definitionOf(
+      replicate({
+        m: createMachine({ on: { go: '.a', '*': '.a' }, initial: 'a', states: { a: {} } }),
+      }),
+    ).releases.all(),
   );
   clock.settle();
   const [name, { attributes }, parent] = startSpan.mock.lastCall!;
   expect([name, attributes['raftchart.state'], parent]).toMatchObject([
-    'm go',
+    spanName,
     state,
     spanContext(),
   ]);
   expect([span.setStatus.mock.calls, span.end.mock.calls]).toEqual([statuses, [[]]]);
+  expect(span.setAttribute.mock.calls).toEqual(statuses.map(() => ['error.type', 'Error']));
+  expect(attributes['raftchart.event']).toBe(type);
 });
 
 it.each(['checkTimers', 'checkOutbox'] as const)('%s warns after 10 s, once in 10 s', (check) => {

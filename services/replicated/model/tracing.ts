@@ -18,6 +18,7 @@ interface SpanContext {
 
 interface Span {
   spanContext(): SpanContext;
+  setAttribute(key: string, value: string): void;
   setStatus(status: { readonly code: number; readonly message: string }): void;
   end(): void;
 }
@@ -34,10 +35,17 @@ interface Registry {
   };
 }
 
+/** A failure. Its `code`, or else its `name`, becomes the attribute `error.type`. */
+export interface SpanError {
+  readonly name: string;
+  readonly code?: unknown;
+  readonly message: string;
+}
+
 export interface OpenSpan {
   /** Calls `run` with the span as the active one. */
   activate<T>(run: () => T): T;
-  end(error?: string): void;
+  end(error?: SpanError): void;
 }
 
 const registryKey = Symbol.for('opentelemetry.js.api.1');
@@ -104,8 +112,12 @@ export function startSpan(
     .startSpan(name, { attributes: Object.fromEntries(prefixed) }, parent);
   return {
     activate: (run) => context.with(parent.setValue(spanKey, span), run),
-    end(message) {
-      if (message !== undefined) span.setStatus({ code: errorStatus, message });
+    end(error) {
+      if (error !== undefined) {
+        const { name, code, message } = error;
+        span.setAttribute('error.type', typeof code === 'string' ? code : name);
+        span.setStatus({ code: errorStatus, message });
+      }
       span.end();
     },
   };

@@ -282,15 +282,16 @@ it.each([
 });
 
 it.each([
-  [{ output: 1 }, []],
-  [{ error: 'no' }, ['no']],
-  [undefined, [abortMessages.ACTIVITY_CANCELLED]],
+  [{ output: 1 }, [], []],
+  [{ error: new RangeError('no') }, ['no'], ['RangeError']],
+  [{ error: { message: 'no', code: 'EPERM' } }, ['no'], ['EPERM']],
+  [undefined, [abortMessages.ACTIVITY_CANCELLED], ['ACTIVITY_CANCELLED']],
 ])(
   'the span of an attempt with the outcome %j ends once, with the errors %j',
-  (outcome, messages) => {
+  (outcome, messages, types) => {
     const [key, span] = [
       Symbol.for('opentelemetry.js.api.1'),
-      { setStatus: vi.fn(), end: vi.fn() },
+      { setAttribute: vi.fn(), setStatus: vi.fn(), end: vi.fn() },
     ];
     const [before, context] = [Reflect.get(globalThis, key), { setValue: (): object => context }];
     onTestFinished(() => void Reflect.set(globalThis, key, before));
@@ -306,6 +307,7 @@ it.each([
       span.setStatus.mock.calls.map(([{ message }]) => message),
       span.end.mock.calls,
     ]).toEqual([messages, [[]]]);
+    expect(span.setAttribute.mock.calls).toEqual(types.map((type) => ['error.type', type]));
   },
 );
 

@@ -34,7 +34,7 @@ import type {
   SettleCommand,
   SystemCommand,
 } from '../../model/systemCommand.js';
-import { isTracing, type OpenSpan, startSpan } from '../../model/tracing.js';
+import { isTracing, type OpenSpan, type SpanError, startSpan } from '../../model/tracing.js';
 import { errorLengthMax } from '../../reads/listing/instanceSummary.js';
 import { runDetached } from '../../sandbox/nodeActivityScope.js';
 import {
@@ -174,7 +174,7 @@ export class ActivityRun {
     this.#isStopped = true;
     this.#abortController = undefined;
     this.#cancelTimer?.();
-    this.#endSpan(message);
+    this.#endSpan({ name: 'Error', code, message });
     if (controller === undefined && this.#reports.length === 0) return;
     const reason = Object.assign(new Error(message), { code });
     this.#stopReason = reason;
@@ -216,7 +216,7 @@ export class ActivityRun {
     this.#span = runDetached(() => startSpan(name, activity.trace, attributes));
   }
 
-  #endSpan(error: string | undefined): void {
+  #endSpan(error: SpanError | undefined): void {
     this.#span?.end(error);
     this.#span = undefined;
   }
@@ -407,7 +407,7 @@ export class ActivityRun {
       'error' in outcome
         ? { ...describeThrown(thrown), ...(isUnknown && { outcome: 'unknown' }) }
         : undefined;
-    this.#endSpan(lastError?.message);
+    this.#endSpan(lastError);
     this.#options.onAttemptEnded({
       address: this.#pending.instance.address,
       activity: source,

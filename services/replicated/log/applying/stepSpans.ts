@@ -6,6 +6,7 @@ import { parseAddress } from '../../model/state/instance.js';
 import { isTracing, startSpan } from '../../model/tracing.js';
 import { clipEvent, shortMessageOf } from '../../reads/listing/instanceSummary.js';
 import { runDetached } from '../../sandbox/nodeActivityScope.js';
+import type { MachineRelease } from '../../step/machineVersions.js';
 
 export interface TracedStep {
   readonly trace: string;
@@ -20,17 +21,37 @@ export interface TracedStep {
 export function traceStep(
   { trace, address, cause, event, outcome }: TracedStep,
   clock: Clock,
+  releases: readonly MachineRelease[],
 ): void {
   if (!isTracing()) return;
   const { machine, key } = parseAddress(address);
-  const name = `${machine} ${clipEvent(event, 0).type}`;
-  const error = outcome instanceof Error ? shortMessageOf(outcome) : undefined;
+  const { type } = clipEvent(event, 0);
+  const isNamed = releases.some((it) =>
+    it.machines.get(machine)?.chart.machine.events.includes(type),
+  );
+  const name = `${machine} ${isNamed ? type : kindOf(type)}`;
+  const error =
+    outcome instanceof Error
+      ? { name: outcome.name, code: Reflect.get(outcome, 'code'), message: shortMessageOf(outcome) }
+      : undefined;
   const state = error === undefined && {
     state: typeof outcome === 'string' ? outcome : JSON.stringify(outcome),
   };
   clock.defer(() =>
     runDetached(
-      () => isTracing() && startSpan(name, trace, { machine, key, cause, ...state }).end(error),
+      () =>
+        isTracing() &&
+        startSpan(name, trace, { machine, key, cause, event: type, ...state }).end(error),
     ),
+  );
+}
+
+/**
+ * Stands for an event type that the chart does not name. Tracing systems index the names of spans,
+ * so those must not contain the ids of children, or whatever a client has sent.
+ */
+function kindOf(type: string): string {
+  return (
+    /^xstate\.(?:(?:done|error)\.actor|after|init|snapshot|replicated)\b/u.exec(type)?.[0] ?? '*'
   );
 }
