@@ -105,16 +105,20 @@ interface Proxy {
 
 async function startProxy(port: number): Promise<Proxy> {
   const server = createServer((request, response) => {
-    if (!request.url!.startsWith('/ops/')) return void response.writeHead(404).end();
+    if (!request.url!.startsWith('/ops/')) {
+      response.writeHead(404).end();
+      return;
+    }
     const [path, { method }] = [request.url!.slice('/ops'.length), request];
     const operation = path.replace('/actors/', '');
     const headers = { ...request.headers, 'x-forwarded-for': '127.0.0.1' };
     proxy.operations.push(operation);
-    const upstream = forward({ host: '127.0.0.1', port, path, method, headers }, async (reply) => {
-      if (await proxy.gate(operation))
-        return void reply.pipe(response.writeHead(reply.statusCode!, reply.headers));
-      reply.resume();
-      response.writeHead(502).end('<html>Bad Gateway</html>');
+    const upstream = forward({ host: '127.0.0.1', port, path, method, headers }, (reply) => {
+      void Promise.resolve(proxy.gate(operation)).then((isOpen) => {
+        if (isOpen) reply.pipe(response.writeHead(reply.statusCode!, reply.headers));
+        else
+          reply.resume().once('end', () => response.writeHead(502).end('<html>Bad Gateway</html>'));
+      });
     });
     request.pipe(upstream.on('error', () => response.destroy()));
   }).listen(0, '127.0.0.1');

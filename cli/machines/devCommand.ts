@@ -20,7 +20,7 @@ export function addDev(raftchart: Command, actions: Actions): void {
     .option(
       '--origin <origin>',
       'let the pages of this origin use the web handler, such as http://localhost:5173; repeatable',
-      (origin: string, earlier: readonly string[] = []) => [...earlier, origin],
+      (origin: string, earlier?: readonly string[]) => [...(earlier ?? []), origin],
     )
     .option('--reset', 'delete all instances first')
     .addOption(new Option('--supervised').hideHelp())

@@ -33,7 +33,11 @@ it('a password closes every port after an upgrade', needs(historyOf('0.8.0')), a
   const write = async (n: number, token: string | undefined): Promise<void> => {
     const client = await connect(addresses[n]!, { token, ...patient });
     const cart = client.actor('cart', `cart${count++}`);
-    await cart.start(patient).finally(() => client.stop());
+    try {
+      await cart.start(patient);
+    } finally {
+      await client.stop();
+    }
   };
   const replace = async (n: number, start: Parameters<typeof cluster.restart>[1]) => {
     await cluster.restart(n, start);

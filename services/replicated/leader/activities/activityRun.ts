@@ -548,7 +548,7 @@ function packThrown(thrown: unknown, extension: Extension): Packed {
   const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
   const whole = tryPack(() => packValue(thrown));
   if (whole !== undefined) return whole;
-  const fields = packError(thrown) as { readonly message: string };
+  const fields = packError(thrown) as { readonly message: unknown };
   const description = { ...fields, message: String(fields.message).slice(0, errorLengthMax) };
   if (typeof thrown !== 'object' || thrown === null) return description;
   if (thrown instanceof Error) {

@@ -22,7 +22,7 @@ type IsOpaque = (value: object) => boolean;
 
 /** Returns an extension for one pass over a state, during which no value may change. */
 export function keepingIdentity(base: Extension, budget?: Budget): Extension {
-  return { pack: base.pack, unpack: base.unpack, copies: new Map(), budget };
+  return { ...base, copies: new Map(), budget };
 }
 
 /** Returns the parts of a state that hold the machines' own values, at their paths. */

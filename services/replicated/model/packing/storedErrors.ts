@@ -73,7 +73,7 @@ function packFields(error: Error, message: Packed, packField: PackField): Packed
   } finally {
     openErrors.delete(error);
   }
-  const names = classes.map((it) => String(it.constructor.name)).filter((it) => it !== '');
+  const names = classes.map((it) => it.constructor.name).filter((it) => it !== '');
   const isImplied = names.length === 1 && builtInErrorNamed(name)?.name === names[0];
   return names.length === 0 || isImplied ? fields : { ...fields, $classes: names };
 }

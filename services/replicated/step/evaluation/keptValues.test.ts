@@ -117,7 +117,7 @@ describe('the error of an activity', () => {
   class CardDeclined extends PaymentError {}
   class Outage extends PaymentError {}
 
-  const orderOf = (thrown: unknown, read: (error: any) => unknown, src: unknown = undefined) => {
+  const orderOf = (thrown: unknown, read: (error: any) => unknown, src?: unknown) => {
     const actions = assign(({ event: { error } }: any) => ({ error, seen: read(error) }));
     const charge = activity(() => Promise.reject(thrown), { retry: { attempts: 1 } });
     return machineOf({ invoke: { src: src ?? charge, onError: { actions } } });
