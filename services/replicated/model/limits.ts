@@ -18,6 +18,8 @@ export const limits = {
   checkpointBytesMax: 32 * 1_024,
   /** The default for how many calls of one machine's activity the leader runs concurrently. */
   activitiesAtOnceMax: 256,
+  /** How many waiting activities the leader reads, or sorts, before it yields to other work. */
+  tasksPerSliceMax: 1_000,
   /** The default for how many attempts of an activity may be interrupted by a lost leader. */
   interruptionsMax: 5,
   /** Without `timeoutMs`, an attempt is in doubt after this long without progress, in ms. */

@@ -9,6 +9,7 @@
 
 import { assign, createMachine } from 'xstate';
 import { filledArray } from '../../../../machines/basics/arrays.js';
+import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { SimulatedInterrupter } from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
 import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
 import {
@@ -466,7 +467,12 @@ class Attempts {
   }
 }
 
-export async function playScheduledAttempts(dice: Dice): Promise<void> {
+export function playScheduledAttempts(dice: Dice): Promise<void> {
+  const restoreLimits = overrideLimits({ tasksPerSliceMax: dice.pick([1, 3, 1_000]) });
+  return playActions(dice).finally(restoreLimits);
+}
+
+async function playActions(dice: Dice): Promise<void> {
   const killCount = dice.pick([0, 0, 1, 3]);
   const attempts = new Attempts(dice, killCount + dice.between(killCount > 1 ? 0 : 1, 2));
   const theme = dice.pick([

@@ -545,7 +545,7 @@ it('a key function that returns a rejected promise does not end the process', as
 
 it('a removed task neither waits in its lane nor blocks it, and brings no key from another', () => {
   const lane = new Lane(activity(async () => {}, { concurrency: { key: String, limit: 1 } }));
-  const task = { key: new Error('of other code'), rank: '' };
+  const task = { number: 1, key: new Error('of other code'), rank: '' };
   lane.add(task);
   lane.place(task, 'queue');
   lane.remove(task);

@@ -9,6 +9,9 @@
  * lane's `rateLimiter.ts`.
  *
  * A task is the current attempt of an activity. `attemptStates.ts` has its states.
+ *
+ * A backlog can have millions of tasks, so the runner reads, sorts and drops waiting tasks in
+ * slices (`turnBudget.ts`). Only the tasks that have a slot are handled all at once.
  */
 
 import type { AnyActorLogic, EventObject } from 'xstate';
@@ -43,9 +46,13 @@ import { type ConcurrencyKey, keyOf, keysOf } from './concurrencyKeys.js';
 import { Lane } from './lane.js';
 import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
+import { PagedMap } from './pagedMap.js';
 import type { RatedTask, RateHost } from './rateLimiter.js';
 import type { RatePolicy } from './ratePolicy.js';
 import type { ServerWorker } from './serverWorker.js';
+import { TurnBudget } from './turnBudget.js';
+import { UnreadActivities } from './unreadActivities.js';
+import { type Wait, WaitList } from './waitList.js';
 import { type DispatcherOptions, type LongestWait, WorkerDispatcher } from './workerDispatcher.js';
 
 export type { ActivityOutcome } from './activityRun.js';
@@ -71,14 +78,14 @@ export interface RunnerOptions
 }
 
 interface Task extends RatedTask {
-  readonly number: number;
-  readonly rank: string;
   state: AttemptState;
   lane: Lane<Task>;
   key: ConcurrencyKey | undefined;
   /** What the lane and the key derive from. */
   source: string;
   input: Packed | undefined;
+  /** Set while the attempt is due, and no process has it. */
+  wait?: Wait | undefined;
   /** Ends what the current state has started: a timer or a run. */
   onExit?: Cancel | undefined;
   run?: ActivityRun;
@@ -98,13 +105,19 @@ export class ActivityRunner {
   readonly #options: RunnerOptions & RunOptions;
   readonly #outcomes: OutcomeBatcher;
   readonly #lanes = new Map<string | AnyActorLogic, Lane<Task>>();
-  readonly #tasks = new Map<number, Task>();
-  /** Since when each task has been waiting, in monotonic ms and oldest first. */
-  readonly #waitingSinceMs = new Map<Task, number>();
+  readonly #tasks = new PagedMap<number, Task>(Number);
+  readonly #waits = new WaitList();
   readonly #throttle: MemoryThrottle<Task>;
   /** The lanes that pause before they compute further keys. */
   readonly #keyPauses = new Map<Lane<Task>, Cancel>();
   readonly #rateHost: RateHost;
+  /** Reading has a budget of its own, so that it leaves the other lanes theirs for sorting. */
+  readonly #readBudget: TurnBudget;
+  readonly #sortBudget: TurnBudget;
+  /** The lane that has last drawn on the budget for sorting. */
+  #lastSorted: Lane<Task> | undefined;
+  /** Undefined until this server has the code. */
+  #unread: UnreadActivities | undefined;
   #code: Migrations | undefined;
   #servedHash: number | undefined;
   #semanticsLevel: number | undefined;
@@ -143,11 +156,13 @@ export class ActivityRunner {
       clock,
       getStore: options.getStore,
       nowMs: () => Math.max(clock.wallMs(), options.getLogTimeMs()),
-      onToken: () => {
-        this.#proposeClaims();
-        options.onDue?.();
-      },
+      onToken: () => this.#onDue(),
     };
+    this.#readBudget = new TurnBudget(clock, () => {
+      this.reconcile();
+      if (!this.#isStopped) options.onDue?.();
+    });
+    this.#sortBudget = new TurnBudget(clock, () => this.#resumeSorting());
     this.workers = new WorkerDispatcher(options, {
       onWorkersChanged: () => this.#takeBackFromWorkers(),
       keyOf: (number) => this.#tasks.get(number)?.key ?? this.#tasks.get(number)?.bucket,
@@ -168,21 +183,59 @@ export class ActivityRunner {
     const hasNewCode = this.#followCode() || store.semanticsLevel !== this.#semanticsLevel;
     this.#semanticsLevel = store.semanticsLevel;
     const changedNumbers = store.activities.takeChanges();
-    if (!changedNumbers && !hasNewCode && store.servedHash === this.#servedHash) return;
+    const unread = this.#unread!;
+    if (!changedNumbers && !hasNewCode && unread.isEmpty && store.servedHash === this.#servedHash)
+      return;
     const claimed: PendingActivity[] = [];
-    for (const number of changedNumbers ?? []) {
-      const [pending, known] = [findPendingActivity(store, number), this.#tasks.get(number)];
-      if (known && hasEnded(known, pending?.activity)) this.#transition(known, 'end');
-      if (pending === undefined) continue;
-      const task = this.#taskOf(pending);
-      if (pending.activity.claim?.worker !== undefined) this.#followWorker(task, pending);
-      else if (task === known) continue;
-      else if (this.#isClaimed(pending)) claimed.push(pending);
-      else this.#delayUntil(task, pending.activity.notBeforeMs);
-      task.lane.expireReservations(store.lastNumber);
-    }
+    for (const number of changedNumbers ?? []) this.#follow(number, claimed);
+    // The outcome of a worker's attempt, or the loss of its worker, may come at any time.
+    for (const numbers of hasNewCode ? store.activities.byWorker.values() : [])
+      for (const number of numbers) this.#read(number, claimed);
+    while (!unread.isEmpty && this.#readBudget.take(1) > 0) this.#read(unread.take(), claimed);
     for (const pending of claimed) this.start(pending);
     this.#proposeClaims();
+  }
+
+  /** Updates the task of an activity. Adds a new one with this leader's claim to `claimed`. */
+  #follow(number: number, claimed: PendingActivity[]): void {
+    const store = this.#options.getStore();
+    const [pending, known] = [findPendingActivity(store, number), this.#tasks.get(number)];
+    if (known && hasEnded(known, pending?.activity)) this.#transition(known, 'end');
+    if (pending === undefined) return;
+    const task = this.#taskOf(pending);
+    if (pending.activity.claim?.worker !== undefined) this.#followWorker(task, pending);
+    else if (task === known) return;
+    else if (this.#isClaimed(pending)) claimed.push(pending);
+    else this.#delayUntil(task, pending.activity.notBeforeMs);
+    task.lane.expireReservations(store.lastNumber);
+  }
+
+  /** Like `#follow`, unless the activity is in a current lane already. */
+  #read(number: number | undefined, claimed: PendingActivity[]): void {
+    if (number !== undefined && this.#tasks.get(number)?.lane.isRetired !== false)
+      this.#follow(number, claimed);
+  }
+
+  /** Returns for how many of `count` tasks a lane may compute a key or change the queue now. */
+  #sortable(lane: Lane<Task>, count = 1): number {
+    const granted = this.#sortBudget.take(count);
+    if (granted > 0) this.#lastSorted = lane;
+    return granted;
+  }
+
+  /** The lane that has used up the budget goes last, so that its backlog delays no other lane. */
+  #resumeSorting(): void {
+    const last = [...this.#lanes].find(([, lane]) => lane === this.#lastSorted);
+    if (last !== undefined && this.#lanes.delete(last[0])) this.#lanes.set(last[0], last[1]);
+    if (this.#options.hasCode()) this.#onDue();
+    // This makes `reconcile` go on once the server has the code again.
+    else this.#semanticsLevel = undefined;
+  }
+
+  #onDue(): void {
+    if (this.#isStopped) return;
+    this.#proposeClaims();
+    this.#options.onDue?.();
   }
 
   /** Takes a transition of `attemptStates`. Returns false if the task's state ignores the event. */
@@ -194,9 +247,12 @@ export class ActivityRunner {
     task.onExit?.();
     task.onExit = undefined;
     if (isRemote && !attemptStates[target].isRemote) this.workers.remove(task.number);
-    if (isWaiting && !attemptStates[target].isWaiting) this.#waitingSinceMs.delete(task);
+    if (isWaiting && !attemptStates[target].isWaiting) {
+      this.#waits.remove(task.wait!);
+      task.wait = undefined;
+    }
     if (!isWaiting && attemptStates[target].isWaiting)
-      this.#waitingSinceMs.set(task, this.#options.clock.monotonicMs());
+      task.wait = this.#waits.add(task.number, this.#options.clock.monotonicMs());
     if (target === 'ended') {
       this.#tasks.delete(task.number);
       task.lane.remove(task);
@@ -242,7 +298,7 @@ export class ActivityRunner {
       task = { number, rank, state: 'delayed', lane, key: undefined, source, input };
       lane.add(task);
       this.#tasks.set(number, task);
-    } else if (isAdapted(task, pending)) this.#changeLane(task, pending);
+    } else if (task.lane.isRetired || isAdapted(task, pending)) this.#changeLane(task, pending);
     return task;
   }
 
@@ -256,23 +312,30 @@ export class ActivityRunner {
 
   #delay(task: Task, delayMs: number): void {
     task.onExit = this.#options.leaderContext.clock.schedule(delayMs, () => {
-      this.#transition(task, 'due');
-      this.#proposeClaims();
-      this.#options.onDue?.();
+      if (!this.#isStopped) this.#transition(task, 'due');
+      this.#onDue();
     });
   }
 
   /** After a switch of the code, old and new work must share the new lanes. */
   #followCode(): boolean {
     const code = this.#options.getCode?.();
-    if (code === this.#code) return false;
+    if (code === this.#code && this.#unread !== undefined) return false;
+    const [store, active] = [this.#options.getStore(), this.#activeTasks];
     this.#code = code;
+    for (const lane of this.#lanes.values()) lane.isRetired = true;
     this.#lanes.clear();
-    for (const task of this.#tasks.values()) {
-      const pending = findPendingActivity(this.#options.getStore(), task.number);
+    this.#unread = new UnreadActivities(store, (pending) => this.#laneOf(pending));
+    for (const task of active) {
+      const pending = findPendingActivity(store, task.number);
       if (pending !== undefined) this.#changeLane(task, pending);
     }
     return true;
+  }
+
+  /** The tasks that have a slot. */
+  get #activeTasks(): Task[] {
+    return [...this.#lanes.values()].flatMap(({ active }) => [...active]);
   }
 
   #changeLane(task: Task, pending: PendingActivity): void {
@@ -288,7 +351,10 @@ export class ActivityRunner {
   #computeKeys(lane: Lane<Task>): void {
     if (lane.unkeyed.size === 0 || this.#keyPauses.has(lane)) return;
     const { interrupter, clock } = this.#options;
-    const tasks = this.#awaitsMigration(lane) ? [] : [...lane.unkeyed];
+    const [unkeyed, length] = [lane.unkeyed.values(), this.#sortable(lane, lane.unkeyed.size)];
+    if (length === 0) return;
+    const slice = Array.from({ length }, () => unkeyed.next().value!);
+    const tasks = this.#awaitsMigration(slice) ? [] : slice;
     const limitMs = this.#code?.stepTimeoutMs ?? limits.stepTimeoutMs;
     const keys = lane.keyFunction && keysOf(lane.keyFunction, tasks, interrupter, limitMs);
     const buckets = lane.rate?.policy.bucketsOf(tasks.slice(0, keys?.length), interrupter);
@@ -298,7 +364,7 @@ export class ActivityRunner {
       if (typeof bucket === 'string' && !(key instanceof Error)) task.bucket = bucket;
       this.#placeInRate(task);
     }
-    if (lane.unkeyed.size === 0) return;
+    if (!lane.unkeyed.has(slice.at(-1)!)) return;
     const resume = (): void => {
       this.#keyPauses.delete(lane);
       this.#proposeClaims();
@@ -306,12 +372,12 @@ export class ActivityRunner {
     this.#keyPauses.set(lane, clock.schedule(keyPauseMs, resume));
   }
 
-  /** Whether a deploy has yet to convert an input of the lane, or to rename a running activity. */
-  #awaitsMigration({ unkeyed }: Lane<Task>): boolean {
+  /** Whether a deploy has yet to convert an input of `tasks`, or to rename a running activity. */
+  #awaitsMigration(tasks: readonly Task[]): boolean {
     const store = this.#options.getStore();
     if (store.upgradedFrom === 0) return false;
     if ([...this.#lanes.values()].some((it) => !it.hasLogic && it.active.size > 0)) return true;
-    return [...unkeyed].some(({ number }) => {
+    return tasks.some(({ number }) => {
       const instance = findPendingActivity(store, number)?.instance;
       if (instance === undefined || !store.isServed(instance.address)) return false;
       return convertsInputs(this.#code, instance);
@@ -389,7 +455,7 @@ export class ActivityRunner {
   /** Queues the activities again that have waited in vain for a worker. */
   #takeBackFromWorkers(): void {
     if (!this.#options.hasCode()) return;
-    for (const task of this.#tasks.values()) {
+    for (const task of this.#activeTasks) {
       if (task.state !== 'unassigned') continue;
       const pending = findPendingActivity(this.#options.getStore(), task.number);
       if (pending && !this.#needsWorker(pending)) this.#transition(task, 'turnLost');
@@ -515,6 +581,8 @@ export class ActivityRunner {
 
   /** Passes an event to an activity, at most once. Call `reconcile` first. */
   send(activityNumber: number, event: EventObject): void {
+    // Its claim would be a change, so an unread activity has none of this leader.
+    if (this.#unread?.isEmpty === false && this.#options.hasCode()) this.#read(activityNumber, []);
     const task = this.#tasks.get(activityNumber);
     if (task === undefined) return;
     if (task.run !== undefined) return task.run.send(event);
@@ -530,11 +598,11 @@ export class ActivityRunner {
 
   /** The activity that has been due for longest under this leader, wherever it waits. */
   get longestWait(): LongestWait | undefined {
-    const [own] = this.#waitingSinceMs;
+    const own = this.#isStopped ? undefined : this.#waits.oldest;
     const remote = this.workers.longestWait;
     if (own === undefined) return remote;
-    const ms = this.#options.clock.monotonicMs() - own[1];
-    return remote !== undefined && remote.ms > ms ? remote : { number: own[0].number, ms };
+    const ms = this.#options.clock.monotonicMs() - own.sinceMs;
+    return remote !== undefined && remote.ms > ms ? remote : { number: own.number, ms };
   }
 
   /** Aborts all running activities. Called when this server loses leadership. */
@@ -544,16 +612,21 @@ export class ActivityRunner {
     this.workers.stop();
     this.#options.getStore().activities.stopTracking();
     // The lanes are dropped as a whole, which is faster than a transition for each task.
-    for (const task of this.#tasks.values()) {
-      task.state = 'ended';
-      task.onExit?.();
-    }
+    for (const task of this.#activeTasks) abandon(task);
     for (const cancel of this.#keyPauses.values()) cancel();
-    for (const { rate } of this.#lanes.values()) rate?.stop();
     this.#cancelClaimPause?.();
-    this.#tasks.clear();
-    this.#waitingSinceMs.clear();
+    this.#unread = undefined;
     this.#lanes.clear();
+    const tasks = this.#tasks.values();
+    const abandonSlice = (): void => {
+      while (budget.take(1) > 0) {
+        const task = tasks.next().value;
+        if (task === undefined) return this.#tasks.clear();
+        abandon(task);
+      }
+    };
+    const budget = new TurnBudget(this.#options.clock, abandonSlice);
+    abandonSlice();
   }
 
   #logicOf({ instance, activity }: InvokedActivity): AnyActorLogic | undefined {
@@ -575,15 +648,26 @@ export class ActivityRunner {
 
   /** Iterates over the tasks that have a token or need none, and throttles the others. */
   *#withinRate(lane: Lane<Task>): Generator<Task> {
+    let next: Task | undefined;
     do {
-      for (const task of lane.waiting.values()) if (!this.#holdBack(task)) yield task;
-    } while (this.#makeEligible(lane.rate!.next));
+      for (const task of lane.waiting.values()) {
+        if (!this.#needsToken(task)) yield task;
+        else if (this.#sortable(lane) > 0) this.#transition(task, 'needsToken');
+        else return;
+      }
+      next = lane.rate!.next;
+    } while (next !== undefined && this.#sortable(lane) > 0 && this.#makeEligible(next));
   }
 
   /** While memory is short, its throttle chooses among the tasks that it prefers and the oldest. */
-  *#withinRateAndMemory({ waiting, rate, hasRoom }: Lane<Task>): Generator<Task> {
+  *#withinRateAndMemory(lane: Lane<Task>): Generator<Task> {
+    const { waiting, rate, hasRoom } = lane;
     let eligibleCount = 0;
-    for (const task of waiting.values()) if (!this.#holdBack(task)) eligibleCount++;
+    for (const task of waiting.values()) {
+      if (!this.#needsToken(task)) eligibleCount++;
+      else if (this.#sortable(lane) > 0) this.#transition(task, 'needsToken');
+      else return;
+    }
     while (eligibleCount < claimsPerCommandMax && this.#makeEligible(rate!.next)) eligibleCount++;
     if (!hasRoom || eligibleCount === 0) return;
     for (const task of this.#throttle.preferredTasks(waiting))
@@ -591,15 +675,15 @@ export class ActivityRunner {
     for (const task of this.#throttle.startable(waiting)) {
       yield task;
       // The throttle sets memory aside for each task that it admits, so each must have a token.
-      for (const other of waiting.values()) this.#holdBack(other);
+      for (const other of waiting.values())
+        if (this.#needsToken(other)) this.#transition(other, 'needsToken');
     }
   }
 
-  /** Throttles a task in the queue of its lane, unless it is eligible and a token is free. */
-  #holdBack(task: Task): boolean {
+  /** Whether a task in the queue of its lane must be throttled. */
+  #needsToken(task: Task): boolean {
     if (task.bucket === undefined) return false;
-    if (task.state === 'eligible' && task.lane.rate!.hasTokenFor(task)) return false;
-    return this.#transition(task, 'needsToken');
+    return task.state !== 'eligible' || !task.lane.rate!.hasTokenFor(task);
   }
 
   #makeEligible(task: Task | undefined): boolean {
@@ -610,7 +694,7 @@ export class ActivityRunner {
     const { waiting, isPromise, rate } = lane;
     if (rate !== undefined) {
       if (!supports(this.#options.getStore().semanticsLevel, 'rateLimits')) return undefined;
-      if (lane.unkeyed.size > 0) return undefined;
+      if (!lane.isComplete) return undefined;
       // Even a full lane gets an eligible task, whose wait raises the alert if attempts hang.
       return this.#throttle.isActive ? this.#withinRateAndMemory(lane) : this.#withinRate(lane);
     }
@@ -639,8 +723,10 @@ export class ActivityRunner {
         if (active.size >= activeMax || !lane.hasRoom) break;
         const pending = findPendingActivity(store, task.number);
         if (pending === undefined) this.#transition(task, 'end');
-        else if (!store.isServed(pending.instance.address)) this.#transition(task, 'shardClosed');
-        else if (this.#isForWorker(task, pending)) this.#leaveToWorkers(task, pending);
+        else if (!store.isServed(pending.instance.address)) {
+          if (this.#sortable(lane) === 0) break;
+          this.#transition(task, 'shardClosed');
+        } else if (this.#isForWorker(task, pending)) this.#leaveToWorkers(task, pending);
         else if (isDraining()) break;
         else {
           this.#transition(task, 'turnOnLeader');
@@ -669,6 +755,14 @@ export class ActivityRunner {
       else this.#cancelClaimPause = scheduleRetry(leaderContext.clock, 'proposal', next);
     });
   }
+}
+
+/** Ends the run or the timer of a task whose leader has stepped down. */
+function abandon(task: Task): void {
+  task.state = 'ended';
+  task.onExit?.();
+  task.onExit = undefined;
+  task.lane.rate?.abandon(task);
 }
 
 /** Whether the log has ended an attempt. Its activity may remain, and need another. */

@@ -3,16 +3,25 @@
  * robin), and the items of one key go by rank, whenever they were added. A key without items takes
  * no memory.
  */
+import { numberOfText, PagedMap } from './pagedMap.js';
+
 export class FairQueue<T> {
-  readonly #entries = new Map<T, Entry<T>>();
-  readonly #queues = new Map<unknown, SortedList<T>>();
+  readonly #entries: PagedMap<T, Entry<T>>;
+  readonly #queues = new PagedMap<unknown, SortedList<T>>(numberOfText);
   /** The queues of the keys that are not blocked, in the order of their turns. */
   readonly #turns = new SortedList<SortedList<T>>();
   readonly #isBlocked: (key: unknown) => boolean;
   #serial = 0;
 
-  /** Call `update` whenever the result of `isBlocked` changes for a key. */
-  constructor(isBlocked: (key: unknown) => boolean = () => false) {
+  /**
+   * Call `update` whenever the result of `isBlocked` changes for a key. A long queue of other items
+   * than texts needs `numberOf`; see `pagedMap.ts`.
+   */
+  constructor(
+    isBlocked: (key: unknown) => boolean = () => false,
+    numberOf: (item: T) => number = numberOfText,
+  ) {
+    this.#entries = new PagedMap(numberOf);
     this.#isBlocked = isBlocked;
   }
 
@@ -26,7 +35,7 @@ export class FairQueue<T> {
   }
 
   has(item: T): boolean {
-    return this.#entries.has(item);
+    return this.#entries.get(item) !== undefined;
   }
 
   isReady(item: T): boolean {
@@ -45,8 +54,9 @@ export class FairQueue<T> {
     this.delete(item);
     const entry: Entry<T> = { item, key, rank, serial: ++this.#serial };
     this.#entries.set(item, entry);
-    if (!this.#queues.has(key)) this.#queues.set(key, new SortedList());
-    this.#queues.get(key)!.add(entry);
+    const queue = this.#queues.get(key) ?? new SortedList<T>();
+    if (queue.isEmpty) this.#queues.set(key, queue);
+    queue.add(entry);
     this.update(key);
     return this;
   }

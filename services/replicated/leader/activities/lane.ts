@@ -4,7 +4,7 @@
  * Keys are not stored. Each leader computes them from the inputs with the active code, so a limit
  * also covers the work from before its deploy, and needs no feature level.
  *
- * Invariant: a lane has no room while the key of one of its tasks is unknown.
+ * Invariant: a lane has no room while one of its activities is unread, or has an unknown key.
  * So no attempt starts while a deploy converts the activity's inputs, or renames it.
  *
  * The oldest task of a key starts first, within these limits:
@@ -20,7 +20,7 @@ import { activityDefinitionOf } from '../../step/activity.js';
 import type { LanePlace } from './attemptStates.js';
 import type { ConcurrencyKey, KeyFunction } from './concurrencyKeys.js';
 import { FairQueue } from './fairQueue.js';
-import { type RatedTask, type RateHost, RateLimiter } from './rateLimiter.js';
+import { numberOf, type RatedTask, type RateHost, RateLimiter } from './rateLimiter.js';
 import type { RatePolicy } from './ratePolicy.js';
 
 export class Lane<Task extends RatedTask & { key: ConcurrencyKey | undefined }> {
@@ -31,10 +31,14 @@ export class Lane<Task extends RatedTask & { key: ConcurrencyKey | undefined }> 
   readonly rate: RateLimiter<Task> | undefined;
   readonly #isKeyFull = (key: unknown): boolean => this.#activeCounts.of(key) + 1 > this.#keyLimit;
   /** The tasks that wait for a slot, and those that have one. Only `place` changes them. */
-  readonly waiting = new FairQueue<Task>(this.#isKeyFull);
+  readonly waiting = new FairQueue<Task>(this.#isKeyFull, numberOf);
   readonly active = new Set<Task>();
   /** The tasks that need `setKey`. */
   readonly unkeyed = new Set<Task>();
+  /** See `unreadActivities.ts`. */
+  unreadCount = 0;
+  /** Set when the code has changed. The remaining tasks move to other lanes as they are read. */
+  isRetired = false;
   readonly #totalLimit: number;
   readonly #keyLimit: number;
   readonly #activeCounts = new Counts();
@@ -56,8 +60,13 @@ export class Lane<Task extends RatedTask & { key: ConcurrencyKey | undefined }> 
     this.#totalLimit = total ?? (definition === undefined ? Infinity : limits.activitiesAtOnceMax);
   }
 
+  /** Whether the lane knows all its tasks and their keys, and so their order. */
+  get isComplete(): boolean {
+    return this.unreadCount === 0 && this.unkeyed.size === 0;
+  }
+
   get hasRoom(): boolean {
-    return this.unkeyed.size === 0 && this.active.size + 1 <= this.#totalLimit;
+    return this.isComplete && this.active.size + 1 <= this.#totalLimit;
   }
 
   get hasReservations(): boolean {

@@ -18,7 +18,7 @@ interface ThrottleHost<Task> {
   readonly guard: FinisherGuard | undefined;
   readonly clock: Clock;
   /** The tasks by the number of their activity. */
-  readonly tasks: ReadonlyMap<number, Task>;
+  readonly tasks: Pick<ReadonlyMap<number, Task>, 'get'>;
   getStore(): InstanceStore;
   /** Tries again to start the waiting tasks. */
   retry(): void;

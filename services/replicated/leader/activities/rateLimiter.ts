@@ -13,15 +13,20 @@ import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import type { RatePlace } from './attemptStates.js';
 import { FairQueue } from './fairQueue.js';
+import { numberOfText, PagedMap } from './pagedMap.js';
 import type { RatePolicy } from './ratePolicy.js';
 
 export interface RatedTask {
+  /** The number of the activity. */
+  readonly number: number;
   /** The concurrency key. Within a bucket, these keys take turns. */
   readonly key: unknown;
   readonly rank: string;
   /** Undefined without a rate, and if a key is unknown or faulty. */
   bucket?: string | undefined;
 }
+
+export const numberOf = ({ number }: RatedTask): number => number;
 
 export interface RateHost {
   readonly clock: Clock;
@@ -55,7 +60,7 @@ class Bucket<Task extends RatedTask> {
 
   add(task: Task): void {
     if (this.#queue === undefined && (this.#only ??= task) === task) return;
-    this.#queue ??= new FairQueue((key) => this.stalled?.has(key) === true);
+    this.#queue ??= new FairQueue<Task>((key) => this.stalled?.has(key) === true, numberOf);
     for (const it of [this.#only, task]) if (it) this.#queue.add(it, it.key, it.rank);
     this.#only = undefined;
   }
@@ -71,7 +76,7 @@ export class RateLimiter<Task extends RatedTask> {
   readonly policy: RatePolicy;
   readonly #host: RateHost;
   readonly #isKeyFull: (key: unknown) => boolean;
-  readonly #buckets = new Map<string, Bucket<Task>>();
+  readonly #buckets = new PagedMap<string, Bucket<Task>>(numberOfText);
   /** The buckets that have both a token and a task for it, in the order of their turns. */
   readonly #ready = new FairQueue<string>();
   readonly #reserved = new Set<Task>();
@@ -97,7 +102,7 @@ export class RateLimiter<Task extends RatedTask> {
 
   place(task: Task, place: RatePlace | undefined): void {
     const { bucket: id, key } = task;
-    if (id === undefined || (place === undefined && !this.#buckets.has(id))) return;
+    if (id === undefined || (place === undefined && !this.#buckets.get(id))) return;
     const bucket = this.#buckets.get(id) ?? new Bucket<Task>();
     this.#buckets.set(id, bucket);
     if (this.#reserved.delete(task)) bucket.reservedCount--;
@@ -116,11 +121,12 @@ export class RateLimiter<Task extends RatedTask> {
 
   /** Call it when the group's share has changed. */
   updateAll(): void {
-    for (const [id, bucket] of this.#buckets) this.#update(id, bucket);
+    for (const id of this.#buckets.keys()) this.#update(id, this.#buckets.get(id)!);
   }
 
-  stop(): void {
-    for (const { timer } of this.#buckets.values()) timer?.cancel();
+  /** Cancels the timer of a task's bucket. Call it for each task when the leadership has ended. */
+  abandon(task: Task): void {
+    this.#buckets.get(task.bucket!)?.timer?.cancel();
   }
 
   #update(id: string, bucket: Bucket<Task>): void {

@@ -79,7 +79,7 @@ it('a snapshot has the starts and pauses up to its moment', () => {
 it('a key without tasks takes no memory in the limiter', () => {
   const store = new InstanceStore();
   const host = { clock: new ManualClock(), getStore: () => store, nowMs: () => 0, onToken() {} };
-  const task = { key: 'a', rank: '', bucket: 'b' };
+  const task = { number: 1, key: 'a', rank: '', bucket: 'b' };
   const run = (): void => {
     const limiter = new RateLimiter(policy, host, () => true);
     for (const place of ['queue', 'turn', 'token', undefined] as const) limiter.place(task, place);

@@ -24,6 +24,7 @@ import {
   liveActivitiesOf,
   liveTimersOf,
   mixBits,
+  parseAddress,
   type StateDigest,
   subtractDigests,
   type Timer,
@@ -653,6 +654,8 @@ export class ActivityIndex {
   /** The activities that began, changed or ended since the last `takeChanges`. Leader only. */
   #changedNumbers: number[] | undefined;
 
+  /** The numbers of the activities with one machine and source. A throwaway view has none. */
+  readonly bySource = new Map<string, Set<number>>();
   /** The numbers of the activities that each worker holds. */
   readonly byWorker = new Map<string, Set<number>>();
   /** The workers whose activities have changed. The reader clears the set. */
@@ -667,9 +670,8 @@ export class ActivityIndex {
     this.#fallback = fallback;
   }
 
-  /** Starts to record changes. All pending activities count as changed. */
   trackChanges(): void {
-    this.#changedNumbers = [...this.#addresses.keys()];
+    this.#changedNumbers = [];
   }
 
   numbers(): Iterable<number> {
@@ -704,22 +706,34 @@ export class ActivityIndex {
       return;
     for (const activity of missingFrom(newActivities, oldActivities)) {
       this.#addresses.delete(activity.number);
+      this.#setPending(before!, activity, false);
       this.#setHeld(activity, false);
       if (activity.claim?.worker !== undefined) this.formerlyHeld.set(activity, before!.address);
       this.#changedNumbers?.push(activity.number);
     }
     for (const activity of missingFrom(oldActivities, newActivities)) {
       this.#addresses.set(activity.number, after!.address);
+      this.#setPending(after!, activity, true);
       this.#setHeld(activity, true);
       this.#changedNumbers?.push(activity.number);
     }
   }
 
+  #setPending({ address }: Instance, { number, source }: Activity, isPending: boolean): void {
+    if (this.#fallback !== undefined) return;
+    setMember(this.bySource, `${parseAddress(address).machine}/${source}`, number, isPending);
+  }
+
   #setHeld({ number, claim }: Activity, isHeld: boolean): void {
     if (claim?.worker === undefined) return;
-    const numbers = this.byWorker.get(claim.worker) ?? new Set();
-    if (isHeld) this.byWorker.set(claim.worker, numbers.add(number));
-    else if (numbers.delete(number) && numbers.size === 0) this.byWorker.delete(claim.worker);
+    setMember(this.byWorker, claim.worker, number, isHeld);
     this.changedWorkers.add(claim.worker);
   }
+}
+
+/** Adds a number to the set of `key`, or removes it. No set stays empty. */
+function setMember(sets: Map<string, Set<number>>, key: string, number: number, isIn: boolean) {
+  const numbers = sets.get(key) ?? new Set();
+  if (isIn) sets.set(key, numbers.add(number));
+  else if (numbers.delete(number) && numbers.size === 0) sets.delete(key);
 }

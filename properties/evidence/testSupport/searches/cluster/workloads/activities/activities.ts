@@ -362,6 +362,7 @@ export function activityWorkload(dice: Dice): Workload {
   const test = new ActivityTest(drawActivityPlan(dice));
   return {
     code: () => test.machinesOf('a server'),
+    limits: { tasksPerSliceMax: 2 },
     programs: {
       'Attempts Follow Their Options': (world) => Object.assign(test, { world }).runJobs(),
     },

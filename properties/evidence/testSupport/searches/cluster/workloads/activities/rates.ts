@@ -90,5 +90,6 @@ export function rateWorkload(dice: Dice): Workload {
       checkEqual(`job ${n}`, (await job.read()).value, 'done');
     }
   };
-  return { code, programs: { 'Jobs That Wait for a Rate Succeed': run } };
+  const limits = { tasksPerSliceMax: 3 };
+  return { code, limits, programs: { 'Jobs That Wait for a Rate Succeed': run } };
 }

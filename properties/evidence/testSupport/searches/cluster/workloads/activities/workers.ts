@@ -194,6 +194,7 @@ export function workerWorkload(): Workload {
   });
   return {
     code: () => machines,
+    limits: { tasksPerSliceMax: 1 },
     programs: {
       'Only Begun Attempts Count': offerToDeadWorker,
       'Repeats Have Causes': outlastLease,
