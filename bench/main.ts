@@ -3,6 +3,7 @@
  * size of benchmarks that have one. Exits with 1 if a target is missed.
  */
 import { run as cluster } from './cluster/cluster.js';
+import { run as failoverBacklogs } from './failover/backlogs.js';
 import { run as failover } from './failover/failover.js';
 import { run as hostile } from './hostile/hostile.js';
 import { run as instancesIdle } from './instances/idleInstances.js';
@@ -40,6 +41,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   stackSize,
   cluster,
   failover,
+  failoverBacklogs,
   redis,
   regression,
   shards,

@@ -16,7 +16,7 @@ import type { Print } from '../table.js';
 import { Relays } from './relays.js';
 import { actors, etcd, type System, store, timeoutMs } from './systems.js';
 
-const pauseMsMax = 1_000;
+export const pauseMsMax = 1_000;
 const requestIntervalMs = 40;
 /** How long the clients work before a fault, and at least after it, in ms. */
 const [warmUpMs, observationMs] = [400, 1_500];
@@ -33,7 +33,7 @@ const endWith =
     return () => cluster.start(victim);
   };
 
-const faults: Readonly<Record<string, Fault>> = {
+export const faults: Readonly<Record<string, Fault>> = {
   '`kill -9`': endWith('SIGKILL'),
   async freeze(cluster, victim) {
     cluster.suspend(victim);
@@ -85,7 +85,7 @@ export async function run(print: Print, rounds = 2): Promise<boolean> {
 }
 
 /** Injects one fault, and returns the longest time between two successes of each column. */
-async function measure(
+export async function measure(
   system: System,
   relays: Relays,
   fault: Fault,

@@ -37,7 +37,7 @@ async function raftchartBehind(relays: Relays): Promise<RaftchartCluster> {
 }
 
 /** The writer, the watcher and the worker get only the address of the server that will fail. */
-export async function actors(relays: Relays): Promise<System> {
+export async function actors(relays: Relays): Promise<System & { cluster: RaftchartCluster }> {
   const cluster = await raftchartBehind(relays);
   cluster.extraArgs = [`--machines=${fileURLToPath(new URL('machines.js', import.meta.url))}`];
   const watchedKeys = { watchers: 'call', messages: 'receiver', 'new activities': 'activity' };

@@ -1,10 +1,10 @@
 /** A machine that counts calls, messages and finished activities, to show when they pause. */
-import { assign, setup } from 'xstate';
+import { type AnyStateMachine, assign, setup } from 'xstate';
 import { type Replicated, replicate } from '../../../../services/replicated/replicate.js';
 import { activity } from '../../../../services/replicated/step/activity.js';
 import { sendToInstance } from '../../../../services/replicated/step/messages/sendToInstance.js';
 
-const probe = setup({
+export const probe: AnyStateMachine = setup({
   types: { context: {} as { count: number }, events: {} as { type: string; to: string } },
   actions: { count: assign({ count: ({ context }) => context.count + 1 }) },
   actors: { work: activity(() => Promise.resolve(), { workerOnly: true }) },
