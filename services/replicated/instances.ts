@@ -91,7 +91,7 @@ import {
 import { shardCount } from './model/state/shardMapping.js';
 import { unparsedStateOf } from './model/state/stateText.js';
 import type { ChartSet } from './model/state/storedCharts.js';
-import { deployIdOf } from './model/state/storedCharts.js';
+import { announcedIdsOf } from './model/state/storedCharts.js';
 import { type SystemCommand } from './model/systemCommand.js';
 import { Queries, type WireQuery } from './queries.js';
 import {
@@ -455,7 +455,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const active = this.#context.store.machinesVersion;
     const oldestNeeded = this.#versionUse.oldestAfter(snapshotIndex);
     const { charts } = this.#context.store;
-    const chartSets = this.#options.releases.all().map((it) => deployIdOf(chartSetOf(it), charts));
+    const chartSets = announcedIdsOf(this.#options.releases.all().map(chartSetOf), charts);
     const wantsToLead = this.#interruptions.count === 0 && !this.#isDraining;
     const own = {
       active,

@@ -97,6 +97,18 @@ export function deployIdOf({ id, fieldsId }: ChartSet, group: StoredCharts | und
   return fieldsId && group?.packed.active.fieldsId ? `${id}+${fieldsId}` : id;
 }
 
+/**
+ * Returns the ids by which other servers recognize a server's charts. A server that still replays
+ * its log does not know yet whether that records the fields, so it announces both forms.
+ */
+export function announcedIdsOf(
+  sets: readonly ChartSet[],
+  group: StoredCharts | undefined,
+): string[] {
+  const withFields = sets.map(({ id, fieldsId }) => (fieldsId ? `${id}+${fieldsId}` : id));
+  return [...new Set([...sets.map((it) => deployIdOf(it, group)), ...withFields])];
+}
+
 /** The leader's decision to switch a group to other charts. */
 export interface Activation {
   readonly set: ChartSet;
