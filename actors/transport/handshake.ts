@@ -35,7 +35,9 @@ export const fixedHandshakeFields = {
 } as const;
 
 const addressRemedy = 'check the addresses of the servers';
-const secretRemedy = 'give all servers the same password or client token, and upgrade them';
+const secretRemedy =
+  'give all servers the same password or client token, and upgrade them; ' +
+  'to change the secret, use --previous-secret';
 
 /** The steps of a handshake, as performed by the side that opens the connection (the dialer). */
 export interface DialerHandshake {

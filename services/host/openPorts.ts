@@ -29,8 +29,12 @@ export function assertNoOpenPort(credentials: Credentials, ports: Ports): void {
     ports.liveView === undefined || token ? [] : 'console',
   ].flat();
   if (openPorts.length === 0) return;
+  // A password is that of the user `default`, who has all rights unless the ACL limits them.
+  const remedy =
+    acl === undefined
+      ? 'set a password, which closes every port, or give each port a credential of its own'
+      : 'give the Raft port --client-token-file or certificates, and the console --http-token';
   throw new RangeError(
-    `this server has a secret, but its ${openPorts.join(' and its ')} would demand none; ` +
-      'set a password, which closes every port, or give each port a credential of its own',
+    `this server has a secret, but its ${openPorts.join(' and its ')} would demand none; ${remedy}`,
   );
 }

@@ -78,6 +78,9 @@ export class ShellPage {
    * Rejects with the output if the exit code is not 0.
    */
   async type(line: string): Promise<string> {
+    // Each command has a shell of its own, which must inherit the earlier exports.
+    const [, variable, value] = /^export (\w+)='(.*)'$/u.exec(line) ?? [];
+    if (variable !== undefined) this.#env[variable] = value;
     const lines = /\bs1\b(?!=)/u.test(line)
       ? ids.map((id) => commandForServer(line, id))
       : [adaptCommand(line)];

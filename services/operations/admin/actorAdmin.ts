@@ -360,7 +360,7 @@ export interface ActorAdmin {
    * `messages`, it then delivers the dead letters again. If any remain, the outcome is `rejected`.
    * `hadNoEffect` states that the activity which has failed the instance in doubt has had no
    * effect, so that its next error goes to `onError`. With `messages` and the `until` from
-   * `deadLetters`, it delivers only those dead letters, and resumes nothing.
+   * `deadLetters`, it resumes nothing, and is rejected if further dead letters have come.
    */
   retry(
     request: RepairRequest & {

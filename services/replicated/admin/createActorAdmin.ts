@@ -402,9 +402,10 @@ async function repair(
       operation === 'discard' ? catalog.resolveReceiver(request) : catalog.resolve(request);
     let outcome: RepairOutcome;
     if (until !== undefined) {
-      const limited = operation === 'discard' ? 'discardUntil' : 'redeliver';
-      const command = { kind: 'repair', operation: limited, release, ...name, until } as const;
-      outcome = await executeRepair(connection, command);
+      const command = { kind: 'repair', release, ...name } as const;
+      outcome = await (operation === 'discard'
+        ? executeRepair(connection, { ...command, operation: 'discardUntil', until })
+        : redeliverSeen(connection, { ...command, operation: 'redeliver' }, until));
     } else if (dryRun) outcome = await plan(connection, operation, name, messages, create);
     // Any filter, even an empty one, skips an instance that does not exist.
     else outcome = await execute(name, create === false ? {} : undefined);
@@ -455,6 +456,23 @@ function obstacleToRequest(
 
 function plannedOutcome({ machine, key, value }: InstanceSummary): RepairOutcome {
   return { machine, key, outcome: 'planned', value };
+}
+
+/** A letter that fails again would get behind later ones, so there must be none of those. */
+async function redeliverSeen(
+  connection: ActorConnection,
+  command: RepairCommand,
+  until: number,
+): Promise<RepairOutcome> {
+  const { machine, key } = command;
+  const letters = await inspect(connection, { inspect: 'deadLetters', machine, key });
+  if ((letters?.until ?? 0) <= until) return executeRepair(connection, command);
+  return {
+    machine,
+    key,
+    outcome: 'rejected',
+    reason: 'its dead letters have changed; look at them again',
+  };
 }
 
 async function plan(

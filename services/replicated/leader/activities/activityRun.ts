@@ -549,7 +549,7 @@ function packThrown(thrown: unknown, extension: Extension): Packed {
   const whole = tryPack(() => packValue(thrown));
   if (whole !== undefined) return whole;
   const fields = packError(thrown) as { readonly message: unknown };
-  const description = { ...fields, message: String(fields.message).slice(0, errorLengthMax) };
+  const description = { ...fields, message: startOf(String(fields.message)) };
   if (typeof thrown !== 'object' || thrown === null) return description;
   if (thrown instanceof Error) {
     const bare = Object.create(Object.getPrototypeOf(thrown)) as object;
@@ -570,8 +570,7 @@ function isPackedRecord(value: Packed): value is Record<string, Packed> {
 
 /** Describes any thrown value in a few short texts. */
 export function describeThrown(thrown: unknown): ErrorDescription {
-  const textOf = (value: unknown) =>
-    typeof value === 'string' ? value.slice(0, errorLengthMax) : undefined;
+  const textOf = (value: unknown) => (typeof value === 'string' ? startOf(value) : undefined);
   try {
     const { name, message, code } = Object(thrown) as Partial<ErrorDescription>;
     return {
@@ -582,6 +581,11 @@ export function describeThrown(thrown: unknown): ErrorDescription {
   } catch {
     return { name: 'Error', message: 'unknown' };
   }
+}
+
+/** Returns a copy, since a slice would keep the whole text in memory. */
+function startOf(text: string): string {
+  return copyJson(text.slice(0, errorLengthMax));
 }
 
 function jsonOf(thrown: unknown): string | undefined {

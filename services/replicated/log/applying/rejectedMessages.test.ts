@@ -362,20 +362,23 @@ describe('a receiver that throws', () => {
     expect(await kept()).toEqual([0, 1, 7]);
   });
 
-  it.each([9, 10])('gets each dead letter up to `until` once, at level %i', async (level) => {
+  it.each([9, 10])('keeps the order in a retry with `until`, at level %i', async (level) => {
     const { admin, bugs, seen, kept, contextOf } = await withLaterDeadLetter(level);
-    bugs.credit = (n) => n === 1;
-    await admin('retry', { ...seen, messages: true });
-    bugs.credit = () => false;
-    await admin('retry', { ...seen, messages: true });
-    expect([(await contextOf('seller')).credits, await kept()]).toEqual([[0], [7, 1]]);
+    bugs.credit = (n) => n !== 0;
+    const retry = async (request: object) =>
+      (await admin('retry', { ...request, messages: true })).instances;
+    expect(await retry(seen)).toMatchObject([{ reason: expect.stringContaining('have changed') }]);
+    expect(await kept()).toEqual([0, 1, 7]);
+    await retry({ ...seen, until: (await admin('deadLetters')).until });
+    expect([(await contextOf('seller')).credits, await kept()]).toEqual([[0], [1, 7]]);
   });
 
   it('is not resumed by a retry with `until`', async () => {
     const { admin, bugs, send, seen } = await withLaterDeadLetter();
     await send('seller', 'report');
     bugs.report = false;
-    expect((await admin('retry', { ...seen, messages: true })).instances).toMatchObject([
+    const { until } = await admin('deadLetters');
+    expect((await admin('retry', { ...seen, until, messages: true })).instances).toMatchObject([
       { outcome: 'skipped', reason: 'it has failed' },
     ]);
   });

@@ -98,7 +98,7 @@ it('the results of a step and of an entry are bounded', async () => {
   const command = { duty: 'send', machine: 'machine', key: 'k', events };
   const result = await deployment.settle(deployment.connection.execute(command as never));
   expect(result.outcomes).toEqual([
-    { error: expect.stringContaining('the limit is 5000'), reason: 'tooLarge' },
+    { error: expect.stringContaining('resultBytesMax is 5000'), reason: 'tooLarge' },
     { handled: true },
     { error: expect.stringContaining('try again later'), reason: 'overloaded' },
   ]);

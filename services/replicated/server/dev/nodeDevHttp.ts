@@ -42,7 +42,11 @@ function refusalReporter(): (origin: string) => void {
   return (origin) => {
     if (reportedOrigins.has(origin) || reportedOrigins.size >= reportedOriginsMax) return;
     reportedOrigins.add(origin);
-    const remedy = `pass --origin ${oneLine(origin)}, or list it in the option origins`;
+    // Any page can make its origin opaque, so that one must never be allowed.
+    const remedy =
+      origin === 'null'
+        ? 'serve it over HTTP'
+        : `pass --origin ${oneLine(origin)}, or list it in the option origins`;
     console.error(`refused a page of ${oneLine(origin)}; if it is yours, ${remedy}`);
   };
 }
