@@ -18,7 +18,10 @@ it('`actors check` prints a long report and exits, although its module holds a t
       const context = Object.fromEntries(Array.from({ length: 4000 }, (_, n) => [n, 0]));
       export const order = createMachine({ context });`,
   });
-  const machines = replicate({ order: createMachine({}) });
+  // The instance lacks the fields, but they are not new, so the deploy is allowed.
+  const fields = Object.fromEntries(Array.from({ length: 4_000 }, (_, n) => [n, 0]));
+  const context = ({ input }: any) => (input.key === 'a' ? {} : fields);
+  const machines = replicate({ order: createMachine({ context }) });
   const cluster = await createCluster({ servers: 1, stateMachine: machines });
   onTestFinished(() => cluster.stop());
   await machines.actor(cluster, 'order', 'a').start();
