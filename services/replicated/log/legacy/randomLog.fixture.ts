@@ -65,7 +65,9 @@ export function playRandomLog(library: Library, rules: number, laterRules: numbe
   const chart = (delayMs: number) => ({ m: chartOf(library, delayMs, rules >= 4) });
   const before = library.replicate(chart(200), { finalKeptMs: 30, traps: false });
   const migrate = (old: any) => ({ ...old, context: { n: old.context.n + 100 } });
-  const options = { version: 2, before, migrate, finalKeptMs: 60, traps: false };
+  // Each server records histories by its own options, and these are the default of those releases.
+  const history = { m: { payloads: true } };
+  const options = { version: 2, before, migrate, finalKeptMs: 60, traps: false, history };
   const machine: any = library.replicate(chart(300), options)('s1');
   const snapshot = () => [...machine.snapshot()].map((it) => new TextDecoder().decode(it)).join('');
   const key = () => pick('a', 'b', 'c');

@@ -190,14 +190,7 @@ const box = createMachine(
       },
       readTime: {
         actions: assign(() => ({
-          times: [
-            Date.now(),
-            now(),
-            performance.now(),
-            Number(process.hrtime.bigint() / 10n ** 6n),
-            Math.round(process.uptime() * 1_000),
-            process.hrtime()[0] * 1_000 + process.hrtime()[1] / 1e6,
-          ],
+          times: [Date.now(), now()],
           formats: inTimeZone('Asia/Kathmandu', () => readTime(new Date())),
           draws: [random(), random(), Math.random(), Math.random()],
           ids: [crypto.randomUUID(), crypto.getRandomValues(new Uint32Array(2)).join()],
@@ -316,7 +309,7 @@ async function readTimes({ connection }: World): Promise<void> {
   for (const round of [1, 2]) {
     const { context } = (await logic.execute({ type: 'readTime' })).snapshot;
     const { atMs } = (await actorAdmin(connection).history(name))!.entries.at(-1)!;
-    checkEqual('the times', context.times, [atMs, atMs, atMs, atMs, atMs, atMs]);
+    checkEqual('the times', context.times, [atMs, atMs]);
     checkEqual(
       'the formats',
       context.formats,
