@@ -34,7 +34,7 @@ it('a removed process reports only true outcomes of its transactions', async () 
       await client.mset(key, count + 1, `{b}${key}`, count + 1).then(
         () => count++,
         (error: Error) =>
-          (isUnanswered = /^UNKNOWN /u.test(error.message) || !(error instanceof ReplyError)),
+          (isUnanswered = error.message.startsWith('UNKNOWN ') || !(error instanceof ReplyError)),
       );
     // The members disconnect a removed server, so it cannot learn the outcome of a write in flight.
     return { key, possible: isUnanswered ? [count, count + 1] : [count] };

@@ -18,7 +18,7 @@ beforeEach(() => overrideLimits({ tasksPerSliceMax: sliceLength }));
 function elect(
   count: number,
   options: ActivityOptions<AnyConcurrency>,
-  fieldsOf = (_ = 0) => ({}),
+  fieldsOf: (index: number) => object = () => ({}),
 ) {
   const [store, leader, meter] = [emptyStore(), scriptedLeader(), { work: 0 }];
   const rareOptions = { rate: { limit: 1, periodMs: 1_000 } };
