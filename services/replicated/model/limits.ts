@@ -18,8 +18,11 @@ export const limits = {
   checkpointBytesMax: 32 * 1_024,
   /** The default for how many calls of one machine's activity the leader runs concurrently. */
   activitiesAtOnceMax: 256,
-  /** How many waiting activities the leader reads, or sorts, before it yields to other work. */
-  tasksPerSliceMax: 1_000,
+  /**
+   * How many waiting activities the leader reads, or sorts, before it yields to other work. A call
+   * needs many turns, and waits for a slice in each.
+   */
+  tasksPerSliceMax: 100,
   /** The default for how many attempts of an activity may be interrupted by a lost leader. */
   interruptionsMax: 5,
   /** Without `timeoutMs`, an attempt is in doubt after this long without progress, in ms. */
