@@ -116,7 +116,7 @@ export type {
   MachineSummary,
   RepairRequest,
   RepairResult,
-} from './services/operations/admin/actorAdmin.js';
+} from './services/platform/operations/admin/actorAdmin.js';
 export {
   type BackupConnection,
   type BackupOptions,
@@ -126,12 +126,55 @@ export {
   type RestoreServerOptions,
   restoreServer,
   verifyBackup,
-} from './services/operations/backup/backup.js';
+} from './services/platform/operations/backup/backup.js';
 export {
   BackupError,
   type BackupGroup,
   type BackupHeader,
-} from './services/operations/backup/backupFormat.js';
+} from './services/platform/operations/backup/backupFormat.js';
+export { boundMembers } from './services/platform/sharding/shardable/delegateMembers.js';
+export type { ShardHolder } from './services/platform/sharding/shardable/shardable.js';
+export {
+  type Shardable,
+  ShardElsewhere,
+  type ShardObjection,
+  type ShardPiece,
+} from './services/platform/sharding/shardable/shardable.js';
+export type { ShardRange, Shards } from './services/platform/sharding/shardable/shardRanges.js';
+export type {
+  ShardOrder,
+  ShardVerdict,
+} from './services/platform/sharding/shards/controlCommands.js';
+export {
+  fromShardReducer,
+  type ShardReducer,
+} from './services/platform/sharding/shards/fromShardReducer.js';
+export {
+  moveShards,
+  type PlanShardsOptions,
+  planShards,
+  type ShardConnection,
+  shardsAt,
+} from './services/platform/sharding/shards/moveShards.js';
+export type { ShardsEvent } from './services/platform/sharding/shards/planning/nextConfiguration.js';
+export type { ShardNeighbours } from './services/platform/sharding/shards/planning/planExchange.js';
+export type { ShardCodec } from './services/platform/sharding/shards/shardCodec.js';
+export type {
+  ShardConfiguration,
+  ShardGroups,
+} from './services/platform/sharding/shards/shardConfiguration.js';
+export {
+  type ShardedOptions,
+  type ShardedStateMachine,
+  sharded,
+} from './services/platform/sharding/shards/sharded.js';
+export {
+  ShardedClient,
+  type ShardedClientOptions,
+  TransactionRefused,
+} from './services/platform/sharding/shards/shardedClient.js';
+export type { OpenMove, ShardStatus } from './services/platform/sharding/shards/shardStatus.js';
+export type { TransactionCodec } from './services/platform/sharding/transactions/transactionCodec.js';
 export type { DeployConsequence } from './services/replicated/admin/consequences.js';
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
 export {
@@ -194,43 +237,3 @@ export {
   type StrictReplicated,
   typedSendToInstance,
 } from './services/replicated/strictTypes.js';
-export { boundMembers } from './services/sharding/shardable/delegateMembers.js';
-export type { ShardHolder } from './services/sharding/shardable/shardable.js';
-export {
-  type Shardable,
-  ShardElsewhere,
-  type ShardObjection,
-  type ShardPiece,
-} from './services/sharding/shardable/shardable.js';
-export type { ShardRange, Shards } from './services/sharding/shardable/shardRanges.js';
-export type { ShardOrder, ShardVerdict } from './services/sharding/shards/controlCommands.js';
-export {
-  fromShardReducer,
-  type ShardReducer,
-} from './services/sharding/shards/fromShardReducer.js';
-export {
-  moveShards,
-  type PlanShardsOptions,
-  planShards,
-  type ShardConnection,
-  shardsAt,
-} from './services/sharding/shards/moveShards.js';
-export type { ShardsEvent } from './services/sharding/shards/planning/nextConfiguration.js';
-export type { ShardNeighbours } from './services/sharding/shards/planning/planExchange.js';
-export type { ShardCodec } from './services/sharding/shards/shardCodec.js';
-export type {
-  ShardConfiguration,
-  ShardGroups,
-} from './services/sharding/shards/shardConfiguration.js';
-export {
-  type ShardedOptions,
-  type ShardedStateMachine,
-  sharded,
-} from './services/sharding/shards/sharded.js';
-export {
-  ShardedClient,
-  type ShardedClientOptions,
-  TransactionRefused,
-} from './services/sharding/shards/shardedClient.js';
-export type { OpenMove, ShardStatus } from './services/sharding/shards/shardStatus.js';
-export type { TransactionCodec } from './services/sharding/transactions/transactionCodec.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { configuration, decodeConfiguration } from '../machines/state/configuration.js';
 import { noSnapshot } from '../machines/state/context.js';
-import { ManualClock } from '../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../testSupport/manualClock.js';
 import { systemRandom } from './basics/random.js';
 import {
   bootstrapFingerprint,

@@ -1,7 +1,7 @@
 /** Tests an in-process cluster through its public API, in real time. */
 import { describe, expect, it } from 'vitest';
-import { hangTimeoutMs } from '../properties/evidence/testSupport/eventually.js';
-import { slow } from '../properties/evidence/testSupport/sampling.js';
+import { hangTimeoutMs } from '../testSupport/eventually.js';
+import { slow } from '../testSupport/sampling.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { type Cluster, createCluster } from './cluster.js';
 import type { RaftEvent } from './server.js';

@@ -2,8 +2,8 @@
 import { BehaviorSubject, delay, map, take } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../cli/freePorts.js';
-import { eventually } from '../properties/evidence/testSupport/eventually.js';
-import { duplicateRpcs, isolateServer, loseRpcs } from '../testing/linkOperators.js';
+import { duplicateRpcs, isolateServer, loseRpcs } from '../testing/cluster/linkOperators.js';
+import { eventually } from '../testSupport/eventually.js';
 import { fromReducer } from './applying/fromReducer.js';
 import type { Link } from './observing/linkOperators.js';
 import { bootstrapServer, createServer } from './server.js';

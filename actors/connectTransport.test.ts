@@ -1,8 +1,8 @@
 /** Tests the links between a server and its transport. */
 import { delay, EMPTY, of } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { appendEntries } from '../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appendEntries } from '../testSupport/charts/script.js';
+import { ActorHarness } from '../testSupport/harnesses/actorHarness.js';
 import type { Link } from './observing/linkOperators.js';
 
 it('opens a link once: at the start for a known server, and else with its first RPC', () => {

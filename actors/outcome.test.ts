@@ -1,7 +1,7 @@
 /** Tests what the outcome of a proposal promises: `notDone` never takes effect, `unknown` may. */
 import { describe, expect, it } from 'vitest';
-import { changingCluster } from '../properties/evidence/testSupport/harnesses/changingCluster.js';
-import { slow } from '../properties/evidence/testSupport/sampling.js';
+import { changingCluster } from '../testSupport/harnesses/changingCluster.js';
+import { slow } from '../testSupport/sampling.js';
 
 /** Proposes to add 100 to a total of 1 on a leader, then lets that leader hear no responses. */
 async function proposeWithoutResponses({ reachesFollowers }: { reachesFollowers: boolean }) {

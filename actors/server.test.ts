@@ -1,7 +1,7 @@
 /** Tests the public server API. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { WatchedStore } from '../properties/evidence/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../properties/evidence/testSupport/manualClock.js';
+import { WatchedStore } from '../testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../testSupport/manualClock.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { type Codec, jsonCodec } from './applying/stateMachine.js';
 import {

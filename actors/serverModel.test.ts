@@ -7,8 +7,8 @@ import { createTestModel } from '@xstate/test';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../machines/server.js';
-import { appendEntries, preVote, vote } from '../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appendEntries, preVote, vote } from '../testSupport/charts/script.js';
+import { ActorHarness } from '../testSupport/harnesses/actorHarness.js';
 
 /** The roles of one server out of three, for which one peer's vote makes a majority. */
 const election = createMachine({

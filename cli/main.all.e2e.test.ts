@@ -3,7 +3,7 @@ import process from 'node:process';
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../actors/cluster.js';
-import { backupToFile } from '../services/operations/backup/nodeBackupFile.js';
+import { backupToFile } from '../services/platform/operations/backup/nodeBackupFile.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { mainPath } from './testSupport/commandRun.fixture.js';
 import { outputOf } from './testSupport/processes.fixture.js';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
 import { UnsupportedXstate } from '../actors/xstateVersion.js';
-import { addErrorLocation } from '../services/loading/nodeErrorLocation.js';
+import { addErrorLocation } from '../services/platform/loading/nodeErrorLocation.js';
 import { type Actions, actions } from './actions.js';
 import { CliError } from './cliError.js';
 import { program } from './program.js';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { hangTimeoutMs } from '../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../testSupport/eventually.js';
 import { ManagedProcess, type ProcessOptions } from './managedProcess.js';
 
 function runScript(script: string, options?: ProcessOptions): ManagedProcess {

@@ -10,8 +10,8 @@ import {
 } from '../actors/transport/address.js';
 import type { ServerId } from '../machines/state/entry.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
-import { parseSize } from '../services/operations/memory/parseSize.js';
-import { firstGroup } from '../services/sharding/admin/groupName.js';
+import { parseSize } from '../services/platform/operations/memory/parseSize.js';
+import { firstGroup } from '../services/platform/sharding/admin/groupName.js';
 import { exploredServersMax } from '../sim/explore/bounds.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';

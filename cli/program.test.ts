@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CommanderError } from 'commander';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { slow } from '../properties/evidence/testSupport/sampling.js';
+import { slow } from '../testSupport/sampling.js';
 import type { Actions } from './actions.js';
 import { envVariableName } from './environment.js';
 import { program } from './program.js';

@@ -1,7 +1,7 @@
 /** Defines the commands, options and help of `raftchart`. `Actions` implements the commands. */
 import { Command, Option } from 'commander';
 import { addressText } from '../actors/transport/address.js';
-import { logFormats, logLevels } from '../services/operations/monitoring/logger.js';
+import { logFormats, logLevels } from '../services/platform/operations/monitoring/logger.js';
 import type { Actions } from './actions.js';
 import { addActorsCommands } from './actors/actorsCommands.js';
 import type { KeyOptions } from './cluster/admin/keyCommands.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { testPaths } from '../testing/testPaths.js';
+import { testPaths } from '../testing/charts/testPaths.js';
 import { chartOf, statesOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
 import { toDot } from './formats/toDot.js';

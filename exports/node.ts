@@ -15,20 +15,27 @@ export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
-export { aclFile } from '../services/host/redis/nodeAclFile.js';
 export {
   type BackupFileOptions,
   backupToFile,
-} from '../services/operations/backup/nodeBackupFile.js';
-export type { LiveViewOptions } from '../services/operations/monitoring/live/nodeLiveRoutes.js';
-export type { LogFormat, LogLevel, LogRecord } from '../services/operations/monitoring/logger.js';
-export { type LogOptions, logEvents } from '../services/operations/monitoring/nodeLogging.js';
+} from '../services/platform/operations/backup/nodeBackupFile.js';
+export type { LiveViewOptions } from '../services/platform/operations/monitoring/live/nodeLiveRoutes.js';
+export type {
+  LogFormat,
+  LogLevel,
+  LogRecord,
+} from '../services/platform/operations/monitoring/logger.js';
+export {
+  type LogOptions,
+  logEvents,
+} from '../services/platform/operations/monitoring/nodeLogging.js';
 export {
   createMonitoringHandler,
   type MonitoringHandler,
   type MonitoringOptions,
-} from '../services/operations/monitoring/nodeMonitoringHandler.js';
-export type { Monitorable } from '../services/operations/monitoring/source.js';
+} from '../services/platform/operations/monitoring/nodeMonitoringHandler.js';
+export type { Monitorable } from '../services/platform/operations/monitoring/source.js';
+export { aclFile } from '../services/platform/redis/nodeAclFile.js';
 export type {
   ConnectedClient,
   MachinesClient,

@@ -7,6 +7,14 @@
  * server, a cluster or a remote client: `await acquire(machines.actor(connection, 'lock',
  * 'printer'))`. The instance is also XState actor logic, so `createActor` can watch it.
  */
+
+export { ownerOf, type ShardRange } from '../services/platform/sharding/shardable/shardRanges.js';
+export type { ShardsEvent } from '../services/platform/sharding/shards/planning/nextConfiguration.js';
+export {
+  type ShardsContext,
+  shards,
+} from '../services/platform/sharding/shards/planning/shardController.js';
+export type { ShardConfiguration } from '../services/platform/sharding/shards/shardConfiguration.js';
 export {
   type AcquireOptions,
   acquire,
@@ -83,11 +91,4 @@ export {
   type ShardController,
   shardsOf,
 } from '../services/replicated/recipes/shardControllerClient.js';
-export { ownerOf, type ShardRange } from '../services/sharding/shardable/shardRanges.js';
-export type { ShardsEvent } from '../services/sharding/shards/planning/nextConfiguration.js';
-export {
-  type ShardsContext,
-  shards,
-} from '../services/sharding/shards/planning/shardController.js';
-export type { ShardConfiguration } from '../services/sharding/shards/shardConfiguration.js';
 export type { ElectionOffice as Office } from './deprecated.js';

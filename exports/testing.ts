@@ -3,6 +3,21 @@
  * It also exports all of `raftchart/testing/charts`. Works with any test runner.
  */
 
+export {
+  createTestCluster,
+  type TestCluster,
+  type TestClusterOptions,
+} from '../testing/cluster/createTestCluster.js';
+export {
+  duplicateRpcs,
+  isolateServer,
+  loseRpcs,
+  type Partition,
+  partitionRpcs,
+  type RandomLinkOptions,
+  reorderRpcs,
+} from '../testing/cluster/linkOperators.js';
+export { LawBrokenInTest, RealTimePending } from '../testing/cluster/virtualTimeDriver.js';
 export { type DiskUnderTest, diskContract } from '../testing/contracts/diskContract.js';
 export { logStoreContract } from '../testing/contracts/logStoreContract.js';
 export type { LogStoreUnderTest } from '../testing/contracts/logStoreUnderTest.js';
@@ -13,19 +28,4 @@ export {
 } from '../testing/contracts/shardableContract.js';
 export { transportContract } from '../testing/contracts/transportContract.js';
 export type { TransportPair } from '../testing/contracts/transportPair.js';
-export {
-  createTestCluster,
-  type TestCluster,
-  type TestClusterOptions,
-} from '../testing/createTestCluster.js';
-export {
-  duplicateRpcs,
-  isolateServer,
-  loseRpcs,
-  type Partition,
-  partitionRpcs,
-  type RandomLinkOptions,
-  reorderRpcs,
-} from '../testing/linkOperators.js';
-export { LawBrokenInTest, RealTimePending } from '../testing/virtualTimeDriver.js';
 export * from './testingCharts.js';

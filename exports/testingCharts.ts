@@ -3,24 +3,28 @@
  * server nor the simulator. Works with any test runner.
  */
 
-export { type CheckChartOptions, checkChart } from '../testing/checkChart.js';
-export { type Coverage, coverageText } from '../testing/coverage.js';
-export { createTestMachine, createTestModel } from '../testing/createTestModel.js';
-export { toChild } from '../testing/model/actorTreeModel.js';
-export type { ChildrenOptions } from '../testing/model/createModel.js';
-export { PathFailed } from '../testing/pathFailedError.js';
-export { type Path, type PathOptions, paths } from '../testing/paths.js';
+export { type CheckChartOptions, checkChart } from '../testing/charts/checkChart.js';
+export { type Coverage, coverageText } from '../testing/charts/coverage.js';
+export { createTestMachine, createTestModel } from '../testing/charts/createTestModel.js';
+export { toChild } from '../testing/charts/model/actorTreeModel.js';
+export type { ChildrenOptions } from '../testing/charts/model/createModel.js';
+export { PathFailed } from '../testing/charts/pathFailedError.js';
+export { type Path, type PathOptions, paths } from '../testing/charts/paths.js';
 export {
   PropertyFailed,
   type PropertyTestOptions,
   propertyTest,
-} from '../testing/propertyTest.js';
-export { type LateResultOptions, type TestEventsOptions, testEvents } from '../testing/replay.js';
-export type { RunOptions, Sut, TestEvent } from '../testing/systemUnderTest.js';
+} from '../testing/charts/propertyTest.js';
+export {
+  type LateResultOptions,
+  type TestEventsOptions,
+  testEvents,
+} from '../testing/charts/replay.js';
+export type { RunOptions, Sut, TestEvent } from '../testing/charts/systemUnderTest.js';
 export {
   InvariantFailed,
   NotAllTaken,
   type TestPathsOptions,
   testPaths,
-} from '../testing/testPaths.js';
-export type { TimingOptions } from '../testing/timedPaths.js';
+} from '../testing/charts/testPaths.js';
+export type { TimingOptions } from '../testing/charts/timedPaths.js';

@@ -1,7 +1,7 @@
 /** `raftchart/web`: an HTTP handler and its client, for using replicated actors from a browser. */
 
 export { RaftError, type RaftErrorCode } from '../actors/raftError.js';
-export type { WebRequest } from '../services/operations/http/httpExchange.js';
+export type { WebRequest } from '../services/platform/operations/http/httpExchange.js';
 export type { ResultOptions } from '../services/replicated/client/resultCall.js';
 export type { WebClientStatus } from '../services/replicated/web/client/subscriptions.js';
 export type {

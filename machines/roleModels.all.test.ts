@@ -4,19 +4,11 @@
  * model. Both must then agree on role, term, vote, log, commit index and response.
  */
 import { describe, expect, it } from 'vitest';
-import { abstractServer } from '../properties/evidence/testSupport/charts/abstractServer.js';
-import { Figure2 } from '../properties/evidence/testSupport/charts/figure2.js';
-import {
-  type ChartState,
-  type RoleChart,
-  roleChart,
-} from '../properties/evidence/testSupport/charts/roleChart.js';
-import { roleEvents } from '../properties/evidence/testSupport/charts/roleEvents.js';
-import {
-  logOfTerms,
-  members,
-  threeServers,
-} from '../properties/evidence/testSupport/charts/script.js';
+import { abstractServer } from '../testSupport/charts/abstractServer.js';
+import { Figure2 } from '../testSupport/charts/figure2.js';
+import { type ChartState, type RoleChart, roleChart } from '../testSupport/charts/roleChart.js';
+import { roleEvents } from '../testSupport/charts/roleEvents.js';
+import { logOfTerms, members, threeServers } from '../testSupport/charts/script.js';
 import { type Role, roleOf } from './server.js';
 import { noSnapshot, type ServerEvent, type ServerInput } from './state/context.js';
 import type { Effect } from './state/effects.js';

@@ -1,6 +1,6 @@
 /** Checks the structure of the server chart and of the single-role charts. */
 import { describe, expect, it } from 'vitest';
-import { start } from '../properties/evidence/testSupport/charts/cases.js';
+import { start } from '../testSupport/charts/cases.js';
 import { type Role, roleMachine, server } from './server.js';
 
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];

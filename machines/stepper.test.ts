@@ -2,16 +2,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import {
-  type EventBuilder,
-  eventHistories,
-} from '../properties/evidence/testSupport/charts/eventHistories.js';
-import {
-  appendEntries,
-  entry,
-  logOfTerms,
-} from '../properties/evidence/testSupport/charts/script.js';
-import { slow } from '../properties/evidence/testSupport/sampling.js';
+import { type EventBuilder, eventHistories } from '../testSupport/charts/eventHistories.js';
+import { appendEntries, entry, logOfTerms } from '../testSupport/charts/script.js';
+import { slow } from '../testSupport/sampling.js';
 import { type Role, roleOf, type ServerSnapshot, server } from './server.js';
 import { noSnapshot, type ServerInput } from './state/context.js';
 import type { Effect } from './state/effects.js';

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { triesAll } from '../properties/evidence/testSupport/sampling.js';
 import { runningSum } from '../properties/search/assertLaws.js';
 import { schedules } from '../properties/search/schedules.js';
+import { triesAll } from '../testSupport/sampling.js';
 import type { FaultWindow } from './faults/fault.js';
 import { Simulation, type SimulationOptions } from './simulation.js';
 import type { TraceEvent } from './trace.js';

@@ -9,7 +9,7 @@ import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { Clock } from '../actors/time/clock.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/state/entry.js';
-import type { ClientSocket } from '../services/host/redis/clientSocket.js';
+import type { ClientSocket } from '../services/platform/redis/clientSocket.js';
 import { SimulatedSocket, type SocketClient } from './network/socket.js';
 import { draw, purposes, serverRandom } from './random.js';
 import { LocalTime, processClock } from './time/localTime.js';

@@ -7,8 +7,8 @@ import {
   start,
   stateMachine,
   windows,
-} from '../properties/evidence/testSupport/runs/busyRun.js';
-import { slow } from '../properties/evidence/testSupport/sampling.js';
+} from '../testSupport/runs/busyRun.js';
+import { slow } from '../testSupport/sampling.js';
 import type { Law } from './law.js';
 import { record } from './recording.js';
 import { benign } from './schedule.js';

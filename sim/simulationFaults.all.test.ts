@@ -1,12 +1,6 @@
 /** Tests that faults hit their target, have their documented effect, and have no other. */
 import { describe, expect, it } from 'vitest';
-import {
-  busySchedule,
-  load,
-  play,
-  start,
-  windows,
-} from '../properties/evidence/testSupport/runs/busyRun.js';
+import { busySchedule, load, play, start, windows } from '../testSupport/runs/busyRun.js';
 import type { Fault, FaultWindow } from './faults/fault.js';
 import { benign } from './schedule.js';
 import type { Simulation } from './simulation.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { busySchedule, stateMachine } from '../properties/evidence/testSupport/runs/busyRun.js';
+import { busySchedule, stateMachine } from '../testSupport/runs/busyRun.js';
 import { record } from './recording.js';
 import { spaceTime } from './spaceTimeDiagram.js';
 

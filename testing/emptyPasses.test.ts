@@ -2,18 +2,18 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { search } from '../properties/search/assertLaws.js';
 import type { WarningOptions } from '../properties/search/warnings.js';
 import { searchActors } from '../properties/services/actors/assertActorLaws.js';
 import { searchShards } from '../properties/services/shards/assertShardLaws.js';
 import { replicate } from '../services/replicated/replicate.js';
-import { createTestCluster } from './createTestCluster.js';
-import { createTestModel } from './createTestModel.js';
-import { paths } from './paths.js';
-import { propertyTest } from './propertyTest.js';
-import { testEvents } from './replay.js';
-import { InvariantFailed, testPaths } from './testPaths.js';
+import { slow } from '../testSupport/sampling.js';
+import { createTestModel } from './charts/createTestModel.js';
+import { paths } from './charts/paths.js';
+import { propertyTest } from './charts/propertyTest.js';
+import { testEvents } from './charts/replay.js';
+import { InvariantFailed, testPaths } from './charts/testPaths.js';
+import { createTestCluster } from './cluster/createTestCluster.js';
 
 const lampWith = (meta?: object) =>
   createMachine({

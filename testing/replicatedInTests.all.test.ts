@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, type EventObject, setup } from 'xstate';
 import { replicate } from '../services/replicated/replicate.js';
 import { activity } from '../services/replicated/step/activity.js';
-import { createTestCluster } from './createTestCluster.js';
-import { testEvents } from './replay.js';
-import type { Sut } from './systemUnderTest.js';
-import { testPaths } from './testPaths.js';
+import { testEvents } from './charts/replay.js';
+import type { Sut } from './charts/systemUnderTest.js';
+import { testPaths } from './charts/testPaths.js';
+import { createTestCluster } from './cluster/createTestCluster.js';
 
 describe('replicated machines in a test cluster', () => {
   const parcel = setup({

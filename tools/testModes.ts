@@ -22,7 +22,8 @@ export type Selection = 'none' | 'quick' | 'slow' | 'every';
  */
 const releaseFiles = [
   /(?:[Mm]utants|\/removal)\.all\./u,
-  /^properties\/(?:evidence\/testSupport\/|search\/faultsCount\.)/u,
+  /^(?:testSupport|properties\/evidence\/(?!counterexamples|scripts|spec)\w+)\//u,
+  /^properties\/search\/faultsCount\./u,
   /^tools\/deployTests\/\w+\.all\./u,
   /^cli\/machines\/deploy\.all\./u,
   /^services\/kv\/faultTests\/(?:jobQueues|bullmqGroups)\.all\./u,

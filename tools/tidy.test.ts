@@ -6,6 +6,9 @@ import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const ignoredFolders = /^(?:node_modules|dist|data|coverage|\.(?!ci$).*)$/u;
+const supportFolders = /(?:^|\/)testSupport\/|^properties\/evidence\/(?!scripts|spec)/u;
+/** These folders of the tests run in virtual time, and follow the stricter rules of the product. */
+const strictFolders = /^properties\/evidence\/(?:mutants|labs|searches\/(?:layers|shards))/u;
 
 interface File {
   readonly path: string;
@@ -37,8 +40,7 @@ const commentsAndStrings = new RegExp(
 
 const files = filesBelow(root).map((path): File => {
   const text = readFileSync(join(root, path), 'utf8');
-  // These folders run in virtual time, and follow the stricter rules of the product.
-  const isSupport = /\/testSupport\/(?!mutants|labs|searches\/(?:layers|shards))/u.test(path);
+  const isSupport = supportFolders.test(path) && !strictFolders.test(path);
   const isTest = isSupport || /\.(test|contract|fixture|fuzz)\.[jt]s$/u.test(path);
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
@@ -102,7 +104,7 @@ describe('imports', () => {
     services: ['machines', 'actors', 'xstate', 'get-tsconfig'],
     sim: ['machines', 'actors', 'services', 'rxjs'],
     ui: ['machines', 'actors', 'services', 'sim', 'diagram', 'preact'],
-    diagram: ['machines', 'xstate', 'elkjs'],
+    diagram: ['machines', 'actors', 'services', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
     properties: ['machines', 'actors', 'services', 'sim', 'ui', 'diagram', 'xstate', 'fast-check'],
     examples: [
@@ -145,7 +147,7 @@ describe('imports', () => {
   const tracing = ['@opentelemetry/api', '@opentelemetry/sdk-trace-node'];
   const testTools = ['jiti', ...tracing, 'vite', 'playwright-core', 'axe-core', 'yaml'];
   const clients = ['redis', 'ioredis', ...redisApps, ...testTools, ...webServers];
-  const testFolders = [...parts, 'cli', 'tools', 'bench'];
+  const testFolders = [...parts, 'diagram', 'cli', 'tools', 'bench', 'testSupport'];
 
   function importsOf({ path, text }: File): string[] {
     const statements = text.matchAll(/^(?:(?:import|export)\b[^;'"]*? from|import) '([^']+)'/gmu);
@@ -161,6 +163,8 @@ describe('imports', () => {
       const allowedImports = new Set([file.folder, ...(allowed[file.folder] ?? [])]);
       if (file.isTest)
         for (const name of [...forTests, ...clients, ...testFolders]) allowedImports.add(name);
+      if (/^(?:tools|bench|properties\/evidence)\//u.test(file.path))
+        allowedImports.add('testSupport');
       const found = importsOf(file).filter((name) => !allowedImports.has(name));
       return found.map((name) => `${file.path} imports ${name || 'a file of the project folder'}`);
     });
@@ -255,9 +259,14 @@ describe('imports', () => {
   });
 
   it('of shipped code never refer to test code', () => {
-    const product = shipped.filter(({ path }) => !/^(?:tools|bench)\/|\/testSupport\//u.test(path));
+    const product = shipped.filter(
+      ({ path }) => !/^(?:tools|bench)\//u.test(path) && !supportFolders.test(path),
+    );
     expect(
-      matchingLines(product, /from '.*(\.(test|contract|fixture|fuzz)\.js|\/testSupport\/)/u),
+      matchingLines(
+        product,
+        /from '.*(\.(test|contract|fixture|fuzz)\.js|\/testSupport\/|\/evidence\/)/u,
+      ),
     ).toEqual([]);
   });
 
@@ -327,7 +336,7 @@ describe('imports', () => {
       ...eagerImports('cli/cluster/serve/serve.ts'),
       ...eagerImports('cli/cluster/serve/machinesApp.ts'),
     ];
-    expect(names).toContain('services/host/hostProcess.ts');
+    expect(names).toContain('services/platform/host/hostProcess.ts');
     expect(names.filter((name) => name.startsWith('services/kv/'))).toEqual([]);
   });
 
@@ -363,7 +372,7 @@ describe('time, randomness and I/O', () => {
     'actors/basics/copyValue.ts', // it copies dates, and reads no time
     'actors/xstateVersion.ts',
     // The steps of these machines get log time from `Date`.
-    'properties/evidence/testSupport/actorProbes/peers/messagingMachines.ts',
+    'testSupport/actorProbes/peers/messagingMachines.ts',
     'actors/basics/warnings.ts',
     'services/replicated/model/packing/platformBuffer.ts',
     'services/replicated/log/legacy/nondeterminismGuards.ts',
@@ -374,7 +383,7 @@ describe('time, randomness and I/O', () => {
     'services/replicated/model/tracing.ts',
     'services/replicated/web/platform.ts',
     // Lists compare and print dates, and read no time.
-    'services/operations/admin/actorAdmin.ts',
+    'services/platform/operations/admin/actorAdmin.ts',
     'services/replicated/reads/listing/listFilter.ts',
     'services/replicated/reads/listing/sortedScan.ts',
   ]);
@@ -453,7 +462,7 @@ describe('spreading an array into a call overflows the stack if it is large, so'
     const bounded = [
       'actors/store/wal/walSnapshots.ts: splice',
       'actors/transport/tcp/nodeTcpForwardStream.ts: request',
-      'services/operations/memory/nodeCgroupLimits.ts: join',
+      'services/platform/operations/memory/nodeCgroupLimits.ts: join',
       'sim/clients/clients.ts: readAnswered',
       'sim/groups/simulatedGroups.ts: request',
       'sim/network/connection.ts: draw',
@@ -476,7 +485,7 @@ describe('a file', () => {
       text
         .split('\n')
         .flatMap((line, i) =>
-          line.length > 100 && !/^(?:import|\} from) /u.test(line)
+          line.length > 100 && !/^(?:import|export (?:type )?\{|\} from) /u.test(line)
             ? `${path}:${i + 1}: ${line.length}`
             : [],
         ),
@@ -521,7 +530,7 @@ describe('tests must pass on a busy machine, so they', () => {
       // checks that machines cannot read the clock
       'services/replicated/log/legacy/nondeterminismGuards.test.ts',
       'services/replicated/sandbox/sandbox.test.ts',
-      'properties/evidence/testSupport/searches/cluster/workloads/steps/nodeValues.ts',
+      'properties/evidence/searches/cluster/workloads/steps/nodeValues.ts',
       // A mock provider needs a clock for its rate limit. The test asserts only counts.
       'services/replicated/server/rateLimits.all.e2e.test.ts',
     );
@@ -529,7 +538,7 @@ describe('tests must pass on a busy machine, so they', () => {
   });
 
   it('use the shared timeouts, and wait for conditions instead of sleeping', () => {
-    const isExempt = isIn('properties/evidence/testSupport/eventually.ts');
+    const isExempt = isIn('testSupport/eventually.ts');
     const forbidden = [
       /\bvi\.wait(?:For|Until)\(/u, // its default timeout is one second
       /^\s*\}, \d+_\d{3}\);$/u, // a per-test timeout

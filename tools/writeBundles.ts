@@ -19,7 +19,8 @@ type Generators = Readonly<Record<string, (project: string) => Promise<string | 
 
 /** Files that modules read at run time. */
 const assets: Generators = {
-  'services/operations/monitoring/live/page.html.gz': async () => gzipSync(await livePage(project)),
+  'services/platform/operations/monitoring/live/page.html.gz': async () =>
+    gzipSync(await livePage(project)),
   'ui/playground/page.html.gz': async () => gzipSync(await playgroundPage(project)),
   ...lazyLuaEngineFiles,
 };

@@ -34,7 +34,7 @@ done
 step 'the steps of replicated machines and the loader, on Node 26: a deprecation warning is an error'
 PATH=$scratch/node26/node_modules/node/bin:$PATH NODE_OPTIONS=--throw-deprecation node node_modules/vitest/vitest.mjs run \
   services/replicated/{sandbox,model/packing,step/evaluation/{actorSystem,hostedMachine}.test} \
-  services/loading/nodeImportModule cli/machines/libraries 2>&1 | tee -a "$log"
+  services/platform/loading/nodeImportModule cli/machines/libraries 2>&1 | tee -a "$log"
 
 step 'three servers and a restart, on Bun and Deno'
 mkdir "$scratch/runtimes"

@@ -5,18 +5,14 @@
 
 import { type Entry, proposal } from '../../machines/state/entry.js';
 import { Log } from '../../machines/state/log.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import {
-  codeOrResult,
-  holds,
-  same,
-} from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { codeOrResult, holds, same } from '../../properties/evidence/searches/components/checks.js';
 import {
   drawChunks,
   ignore,
   sumOf,
   takeSteps,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/searches/components/draws.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import type { EntryOutcome } from '../outcome.js';
 import { concatChunks } from '../wire/bytes.js';
 import { ByteFeed } from '../wire/incrementalParser.js';

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../../machines/state/configuration.js';
 import { type Entry, type ProposedEntry, proposal } from '../../machines/state/entry.js';
 import { Log } from '../../machines/state/log.js';
-import { members, threeServers } from '../../properties/evidence/testSupport/charts/script.js';
+import { members, threeServers } from '../../testSupport/charts/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SnapshotDecoder } from '../snapshots/snapshotDecoder.js';
 import { encodeSnapshot } from '../snapshots/snapshotFormat.js';

@@ -2,7 +2,7 @@
 
 import { expect, it, vi } from 'vitest';
 import { type Entry, proposal } from '../../machines/state/entry.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { ApplyProgress, notedIndexOf } from './applyProgress.js';
 
 const entryAt = (index: number, term = 1): Entry => ({

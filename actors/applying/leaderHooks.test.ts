@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { appended } from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appended } from '../../testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from './leaderContext.js';
 import { LeaderHooks } from './leaderHooks.js';
 import { CannotApply } from './stateMachine.js';

@@ -1,6 +1,6 @@
 /** Tests the session table's binary format, with arbitrary chunking and malformed input. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ByteWriter } from '../wire/bytes.js';
 import { ByteFeed } from '../wire/incrementalParser.js';
 import { type SessionSnapshot, sessionLimits } from './sessions.js';

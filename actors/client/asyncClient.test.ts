@@ -2,7 +2,7 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { overloadRefusal } from '../../machines/state/outcome.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { RaftError } from '../raftError.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { AsyncClient, type AsyncClientOptions, urgentCall } from './asyncClient.js';

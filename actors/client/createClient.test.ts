@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { jsonCodec } from '../applying/stateMachine.js';
 import type { ForwardRequest } from '../transport/transport.js';
 import { type ClientOptions, createClient } from './createClient.js';

@@ -5,8 +5,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import { slow } from '../../testSupport/sampling.js';
 import { SessionTable } from '../applying/sessions.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { SessionClient } from './sessionClient.js';

@@ -1,7 +1,7 @@
 /** Tests the client side of watches, including retries. */
 import { describe, expect, it, vi } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { whenCancelled } from '../transport/watchCancellation.js';
 import { WatchRequests } from './watchRequests.js';

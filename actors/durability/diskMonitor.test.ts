@@ -1,6 +1,6 @@
 /** Tests detection of stalled and full disks, recovery, and the absence of false alarms. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { DiskMonitor } from './diskMonitor.js';
 
 const stallMs = 400;

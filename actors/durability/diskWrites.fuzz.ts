@@ -6,18 +6,14 @@
 import { minOf } from '../../machines/basics/arrays.js';
 import type { ServerEvent } from '../../machines/state/context.js';
 import type { Send } from '../../machines/state/effects.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import {
-  codeOrResult,
-  holds,
-  same,
-} from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { codeOrResult, holds, same } from '../../properties/evidence/searches/components/checks.js';
 import {
   drawBytes,
   ignore,
   takeSteps,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/searches/components/draws.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import { createServerTime } from '../serverTime.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { entry } from '../testSupport/walHistory.fixture.js';

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { Persist } from '../../machines/state/effects.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { textEntry } from '../../testing/contracts/logStoreHelpers.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { assertKeepsCommitted, DiskWrites } from './diskWrites.js';
 
 const write = { type: 'persist', number: 1, currentTerm: 9, votedFor: undefined } as const;

@@ -1,8 +1,8 @@
 /** Tests of the gate: "updated on stable storage before responding to RPCs" (Figure 2). */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { vote } from '../../properties/evidence/testSupport/charts/script.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { vote } from '../../testSupport/charts/script.js';
+import { slow } from '../../testSupport/sampling.js';
 import { DurabilityGate } from './durabilityGate.js';
 
 /** Returns a gate and the ids of the messages it released. A message's term serves as its id. */

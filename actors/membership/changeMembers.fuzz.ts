@@ -4,12 +4,12 @@
  * voters keep a reachable majority. The log and the transport must agree with the caller's outcome.
  */
 
-import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import { type Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { check } from '../../properties/evidence/testSupport/runs/programChecks.js';
-import { checkSame } from '../../properties/evidence/testSupport/searches/components/checks.js';
-import { recordOf } from '../../properties/evidence/testSupport/searches/components/draws.js';
+import { checkSame } from '../../properties/evidence/searches/components/checks.js';
+import { recordOf } from '../../properties/evidence/searches/components/draws.js';
+import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import { type Dice } from '../../testSupport/runs/dice.js';
+import { check } from '../../testSupport/runs/programChecks.js';
 import { type RequestPort } from '../client/sessionClient.js';
 import { decodeChange, type MembersChange } from '../membersFormat.js';
 import { RaftError } from '../raftError.js';

@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events';
 import { Subject } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
 import { mostAdvancedLog, requestMembersChange } from './changeMembers.js';
 

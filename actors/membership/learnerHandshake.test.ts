@@ -1,6 +1,6 @@
 /** Tests the handshakes with servers that are about to be added. */
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 import { handshakeWithLearners } from './learnerHandshake.js';
 

@@ -1,7 +1,7 @@
 /** Membership changes over the in-memory network, in virtual time. */
 import { describe, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { serverRandom } from '../../sim/random.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import {
   findsPeersInLog,
   findsReplacedPeers,

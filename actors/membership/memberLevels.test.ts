@@ -1,7 +1,7 @@
 /** Tests that the first change of the members waits until every remaining server can read it. */
 import { expect, it, vi } from 'vitest';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { holdLevelMin, ownFeatureLevel } from '../capabilities.js';
 import { FeatureLevels } from './featureLevels.js';
 import { pollVersions } from './pollVersions.js';

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { configuration } from '../../machines/state/configuration.js';
-import { members } from '../../properties/evidence/testSupport/charts/script.js';
-import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { members } from '../../testSupport/charts/script.js';
+import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { MembershipManager } from './members.js';
 
 /** Returns the manager of S1, by default a serving leader with the commit index 2. */

@@ -1,6 +1,6 @@
 /** Tests the `members` and `changeMembers` requests. */
 import { describe, expect, it } from 'vitest';
-import { changingCluster } from '../../properties/evidence/testSupport/harnesses/changingCluster.js';
+import { changingCluster } from '../../testSupport/harnesses/changingCluster.js';
 import { decodeReport, decodeViewUrl } from '../membersFormat.js';
 import { internalsOf } from '../server.js';
 import type { ForwardAnswer } from '../transport/transport.js';

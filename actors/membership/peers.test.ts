@@ -11,7 +11,7 @@ import {
   jointConfiguration,
   settledConfiguration,
 } from '../../machines/state/membershipChange.js';
-import { entry, members, snapshotAt } from '../../properties/evidence/testSupport/charts/script.js';
+import { entry, members, snapshotAt } from '../../testSupport/charts/script.js';
 import { peersOf } from './peers.js';
 
 /** Returns the context of a restarted server with these configurations and commit index 0. */

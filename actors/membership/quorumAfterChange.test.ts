@@ -1,10 +1,10 @@
 /** Tests that no change of addresses starts that would leave the cluster without a quorum. */
 
 import { expect, it, vi } from 'vitest';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { handshakeWithMoved, validateResultingQuorum } from './quorumAfterChange.js';
 
 it.each([true, false])(

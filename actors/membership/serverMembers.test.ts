@@ -1,6 +1,6 @@
 /** Tests membership changes through the public server API. */
 import { describe, expect, it } from 'vitest';
-import { changingCluster } from '../../properties/evidence/testSupport/harnesses/changingCluster.js';
+import { changingCluster } from '../../testSupport/harnesses/changingCluster.js';
 import type { RaftEvent } from '../server.js';
 
 const threeIds = ['a', 'b', 'c'];

@@ -1,6 +1,6 @@
 import type { SchedulerAction } from 'rxjs';
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { clockScheduler } from './clockScheduler.js';
 
 it('an action runs only as it was last scheduled, and never after it is unsubscribed', () => {

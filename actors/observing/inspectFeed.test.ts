@@ -2,9 +2,9 @@ import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { Observer, InspectionEvent as XStateInspection } from 'xstate';
 import { server } from '../../machines/server.js';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
 import { type InspectionEvent, inspectFeed } from './inspectFeed.js';
 
 /** Creates a leader, and collects its inspection events. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { clockScheduler } from './clockScheduler.js';
 import { type Link, Links } from './linkOperators.js';
 

@@ -1,6 +1,6 @@
 import diagnosticsChannel from 'node:diagnostics_channel';
 import { describe, expect, it, vi } from 'vitest';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
 import { type DiagnosticsMessage, eventsChannelName, publishEvents } from './nodeDiagnostics.js';
 
 describe('the diagnostics channel', () => {

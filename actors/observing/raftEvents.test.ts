@@ -9,11 +9,8 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ServerHarness,
-  type ServerSetup,
-} from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import { ServerHarness, type ServerSetup } from '../../testSupport/charts/serverHarness.js';
 import { detectLostEntries, leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 /** A test server that records the events of its latest step. */

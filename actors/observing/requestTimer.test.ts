@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { RequestTimer } from './requestTimer.js';
 
 it('only the requests that start while there is a listener are timed', () => {

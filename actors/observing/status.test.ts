@@ -3,13 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { configuration } from '../../machines/state/configuration.js';
 import { proposal } from '../../machines/state/entry.js';
 import { Log } from '../../machines/state/log.js';
-import {
-  appended,
-  conflicted,
-  entry,
-  members,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { appended, conflicted, entry, members } from '../../testSupport/charts/script.js';
+import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 import { membersOf, statusOf } from './status.js';
 
 /** Returns a leader with unreplicated commands of these lengths, proposed at `wallMs`. */

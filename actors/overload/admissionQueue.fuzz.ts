@@ -4,14 +4,14 @@
  */
 
 import { isOverloadRefusal } from '../../machines/state/outcome.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { holds, same } from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { holds, same } from '../../properties/evidence/searches/components/checks.js';
 import {
   requestOf,
   takeAny,
   takeSteps,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/searches/components/draws.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { AdmissionQueue } from './admissionQueue.js';
 import { AdmittedCommands } from './admittedCommands.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isOverloadRefusal } from '../../machines/state/outcome.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { Respond } from '../routing/queryEvaluator.js';
 import { AdmissionQueue } from './admissionQueue.js';
 import { noTimeoutMs } from './waitingCalls.js';

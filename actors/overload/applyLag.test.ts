@@ -1,13 +1,8 @@
 import { expect, it } from 'vitest';
-import {
-  appended,
-  entriesAfter,
-  fiveServers,
-  logBase,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
-import { playApplyLag } from '../../properties/evidence/testSupport/searches/embeddedServers/applyLagSearch.js';
+import { playApplyLag } from '../../properties/evidence/searches/embeddedServers/applyLagSearch.js';
+import { appended, entriesAfter, fiveServers, logBase } from '../../testSupport/charts/script.js';
+import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ApplyLagThrottle, measureApplyLagMs } from './applyLag.js';
 
 it.each([

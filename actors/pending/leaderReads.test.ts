@@ -1,8 +1,8 @@
 /** Tests reads at the leader, and the ticks that advance log time. */
 import { describe, expect, it } from 'vitest';
 import { type ProposedEntry, proposal } from '../../machines/state/entry.js';
-import { stateMachineOf } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { SettleCallback } from '../outcome.js';
 import { LeaderReads } from './leaderReads.js';
 

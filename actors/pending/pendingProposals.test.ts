@@ -1,9 +1,9 @@
 /** Tests that each proposal is settled exactly once, and that definite outcomes are true. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entry } from '../../properties/evidence/testSupport/charts/script.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { entry } from '../../testSupport/charts/script.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { EntryOutcome } from '../outcome.js';
 import { PendingProposals } from './pendingProposals.js';
 

@@ -1,7 +1,7 @@
 /** Tests how reads wait for a confirmation round and for their read index. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ReadQueue } from './readQueue.js';
 
 /** Returns a queue and helpers that record each read's outcome by name: `ok` or a reason. */

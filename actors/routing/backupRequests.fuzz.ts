@@ -1,11 +1,11 @@
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { check } from '../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   checkFields,
   checkSame,
   complete,
-} from '../../properties/evidence/testSupport/searches/components/checks.js';
+} from '../../properties/evidence/searches/components/checks.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
+import { check } from '../../testSupport/runs/programChecks.js';
 import {
   BackupRequests,
   type BackupStep,

@@ -1,11 +1,8 @@
 /** Tests that a backup gets the bytes of one view in order, or an error. */
 import { describe, expect, it, vi } from 'vitest';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import {
   BackupRequests,

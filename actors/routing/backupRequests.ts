@@ -1,6 +1,6 @@
 /**
- * Serves the JSON requests that a backup (`services/operations/backup/backupReader.ts`) sends to a
- * server.
+ * Serves the JSON requests that a backup (`services/platform/operations/backup/backupReader.ts`)
+ * sends to a server.
  *
  * The leader serves requests of kind `pause`. Any server serves requests of kind `backup`, from a
  * point-in-time view of its own state. No request writes to the log. Pauses and views expire, so

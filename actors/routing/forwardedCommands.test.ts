@@ -9,8 +9,8 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+} from '../../testSupport/harnesses/routerHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { ForwardedCommands } from './forwardedCommands.js';
 

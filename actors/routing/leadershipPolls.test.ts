@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { defaultSettings } from '../../machines/state/settings.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { leadershipTag } from '../membersFormat.js';
 import { LeadershipPolls } from './leadershipPolls.js';
 

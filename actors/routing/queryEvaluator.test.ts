@@ -1,9 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 import { backpressureOf, QueryEvaluator, whenAppliedLocally } from './queryEvaluator.js';
 

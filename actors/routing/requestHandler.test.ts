@@ -1,14 +1,7 @@
 /** Tests that large results of forwarded commands are produced locally instead of being sent. */
 import { describe, expect, it } from 'vitest';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import {
-  requested,
-  startRouter,
-  timeoutMs,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { requested, startRouter, timeoutMs } from '../../testSupport/harnesses/routerHarness.js';
 import { decisionEntry, isDecision } from '../applying/logAhead.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';

@@ -6,19 +6,16 @@
 
 import { proposal } from '../../machines/state/entry.js';
 import { Log } from '../../machines/state/log.js';
+import { attempt, checkSame } from '../../properties/evidence/searches/components/checks.js';
 import {
   lost,
   refused,
   requested,
   type SentRequest,
   startRouter,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
-import { type Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { check } from '../../properties/evidence/testSupport/runs/programChecks.js';
-import {
-  attempt,
-  checkSame,
-} from '../../properties/evidence/testSupport/searches/components/checks.js';
+} from '../../testSupport/harnesses/routerHarness.js';
+import { type Dice } from '../../testSupport/runs/dice.js';
+import { check } from '../../testSupport/runs/programChecks.js';
 import { DeferredResult, type Steps } from '../applying/slicing.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import { type ForwardAnswer } from '../transport/transport.js';

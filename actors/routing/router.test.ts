@@ -6,8 +6,8 @@ import {
   refused,
   requested,
   startRouter,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+} from '../../testSupport/harnesses/routerHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 describe('a request', () => {

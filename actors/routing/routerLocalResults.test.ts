@@ -5,7 +5,7 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
+} from '../../testSupport/harnesses/routerHarness.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer } from '../transport/transport.js';

@@ -9,7 +9,7 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
+} from '../../testSupport/harnesses/routerHarness.js';
 import { SessionClient } from '../client/sessionClient.js';
 import { noTimeoutMs } from '../overload/waitingCalls.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';

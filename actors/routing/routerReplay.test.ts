@@ -1,13 +1,10 @@
 /** Tests the requests of a server that is elected before it has replayed its log. */
 import { expect, it } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import {
-  clusterName,
-  inMemory,
-} from '../../properties/evidence/testSupport/virtualNode/networks.js';
 import { serverRandom } from '../../sim/random.js';
-import { nextEventLoopTick } from '../../testing/nodeTick.js';
+import { nextEventLoopTick } from '../../testing/cluster/nodeTick.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import { clusterName, inMemory } from '../../testSupport/virtualNode/networks.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, internalsOf } from '../server.js';
 import { memoryStore } from '../store/memoryStore.js';

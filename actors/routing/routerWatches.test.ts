@@ -7,7 +7,7 @@ import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
+} from '../../testSupport/harnesses/routerHarness.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 import { withCancellation } from '../transport/watchCancellation.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { playStaleServer } from '../../properties/evidence/testSupport/searches/embeddedServers/nodeStaleSearch.js';
+import { playStaleServer } from '../../properties/evidence/searches/embeddedServers/nodeStaleSearch.js';
 
 it.each(['replay', 'missing entries', 'partition'] as const)(
   'a worker and a watcher leave a server that is stale: %s',

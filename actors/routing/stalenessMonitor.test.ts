@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { StalenessMonitor } from './stalenessMonitor.js';
 
 it.each([

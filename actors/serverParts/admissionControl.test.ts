@@ -2,8 +2,8 @@
 
 import { expect, it, vi } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
-import { appended } from '../../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appended } from '../../testSupport/charts/script.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
 import { AdmissionControl } from './admissionControl.js';
 
 /** Lets time pass, in which a follower responds but stores nothing. */

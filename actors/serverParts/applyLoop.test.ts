@@ -1,6 +1,6 @@
 /** Tests what the apply loop reports about long entries, and what it does after a stop. */
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { ApplyLoop } from './applyLoop.js';
 
 function start(isInLongEntry = false) {

@@ -2,11 +2,8 @@
 
 import { describe, expect, it, vi } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
-import { appendEntries, appended } from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appendEntries, appended } from '../../testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from '../applying/leaderContext.js';
 import type { LogAhead } from '../applying/logAhead.js';
 import { DecodedCommands } from '../applying/logAhead.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { ServerEvent } from '../../machines/state/context.js';
 import { proposal } from '../../machines/state/entry.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { Mailbox } from './mailbox.js';
 
 it.each([

@@ -1,7 +1,7 @@
 /** Tests the content of a server's protocol trace. */
 import { expect, it } from 'vitest';
-import { installed } from '../../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { installed } from '../../testSupport/charts/script.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
 import type { TraceLine } from './protocolTrace.js';
 
 /** Traces an election, a write and a read. */

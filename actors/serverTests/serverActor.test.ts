@@ -10,13 +10,13 @@ import {
   entry,
   members,
   requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import {
   ActorHarness,
   clusterId,
   stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+} from '../../testSupport/harnesses/actorHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ownFeatureLevel, ownRelease } from '../capabilities.js';
 import type { LogStore } from '../store/logStore.js';
 import { memoryStore } from '../store/memoryStore.js';

@@ -3,12 +3,12 @@ import { filter, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { server } from '../../machines/server.js';
 import { proposal } from '../../machines/state/entry.js';
-import { appendEntries, appended } from '../../properties/evidence/testSupport/charts/script.js';
+import { appendEntries, appended } from '../../testSupport/charts/script.js';
 import {
   ActorHarness,
   listHarness,
   stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+} from '../../testSupport/harnesses/actorHarness.js';
 
 /** Returns a leader that answers reads at once. */
 function leaderWithLease() {

@@ -3,9 +3,9 @@
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
 
 describe('a server’s wall clock', () => {

@@ -1,13 +1,10 @@
 /** Tests three server actors with an in-memory network and write-ahead logs on simulated disks. */
 import { describe, expect, it } from 'vitest';
 import { proposal, type ServerId } from '../../machines/state/entry.js';
-import {
-  clusterId,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { serverRandom } from '../../sim/random.js';
+import { clusterId, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { bootstrapStore } from '../bootstrap.js';
 import type { EntryOutcome } from '../outcome.js';
 import { ServerActor } from '../serverActor.js';

@@ -11,12 +11,9 @@ import {
   appended,
   conflicted,
   requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  type ActorHarness,
-  listHarness,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+} from '../../testSupport/charts/script.js';
+import { type ActorHarness, listHarness } from '../../testSupport/harnesses/actorHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import { firstEntry } from '../bootstrap.js';
 import { encodeSnapshot } from '../snapshots/snapshotFormat.js';
 

@@ -4,14 +4,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
-import {
-  appendEntries,
-  appended,
-  entry,
-  requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { appendEntries, appended, entry, requestVote } from '../../testSupport/charts/script.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 
 const uncommittedBytesMax = 100;
 

@@ -1,14 +1,7 @@
 /** Tests that an entry which blocks every server causes no election. */
 import { describe, expect, it } from 'vitest';
-import {
-  appendEntries,
-  entry,
-  requestPreVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { appendEntries, entry, requestPreVote } from '../../testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
 
 /** Returns a server whose commands take a short step, and then a step that calls `block`. */
 function serverThatBlocks(block: (server: ActorHarness) => void): ActorHarness {

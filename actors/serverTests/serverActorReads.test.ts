@@ -1,15 +1,11 @@
 /** Tests linearizable reads at a server actor (§8, thesis §6.4), and how they advance log time. */
 import { describe, expect, it } from 'vitest';
-import {
-  appendEntries,
-  appended,
-  conflicted,
-} from '../../properties/evidence/testSupport/charts/script.js';
+import { appendEntries, appended, conflicted } from '../../testSupport/charts/script.js';
 import {
   ActorHarness,
   type ActorHarnessOptions,
   stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+} from '../../testSupport/harnesses/actorHarness.js';
 
 /**
  * Returns a leader whose state machine has a timer at `dueMs`. A tick fires it; a command resets

@@ -7,12 +7,12 @@ import {
   entry,
   members,
   requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import {
   ActorHarness,
   type ActorHarnessOptions,
   stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+} from '../../testSupport/harnesses/actorHarness.js';
 
 const afterFirst = { term: 2, prevIndex: 1, prevTerm: 1 };
 

@@ -2,12 +2,9 @@
 import type { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { InvariantBroken } from '../../machines/basics/invariant.js';
-import { appendEntries, requestVote } from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ActorHarness,
-  stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { appendEntries, requestVote } from '../../testSupport/charts/script.js';
+import { ActorHarness, stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { LeaderContext } from '../applying/leaderContext.js';
 import { RequestTimer } from '../observing/requestTimer.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';

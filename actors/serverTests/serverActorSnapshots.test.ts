@@ -2,14 +2,14 @@
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
 import type { LogBase } from '../../machines/state/log.js';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
 import {
   ActorHarness,
   listHarness,
   listStateMachine,
   stateMachineOf,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+} from '../../testSupport/harnesses/actorHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 
 /**
  * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.

@@ -3,12 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../../machines/state/configuration.js';
 import type { LogBase } from '../../machines/state/log.js';
 import type { InstallSnapshotRequest } from '../../machines/state/messages.js';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  type ActorHarness,
-  listHarness,
-} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { type ActorHarness, listHarness } from '../../testSupport/harnesses/actorHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import { firstEntry } from '../bootstrap.js';
 import { encodeSnapshot } from '../snapshots/snapshotFormat.js';
 

@@ -21,8 +21,8 @@ import {
   requestPreVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { ActorHarness } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+} from '../../testSupport/charts/script.js';
+import { ActorHarness } from '../../testSupport/harnesses/actorHarness.js';
 
 /** The events that bring a new follower to the start of each model. */
 const toCandidate: RoleModelEvent[] = [{ type: 'electionTimeout' }, { type: 'PreVoteResponse' }];

@@ -1,7 +1,7 @@
 /** Tests the promises of `transferLeadership` and `takeSnapshot`. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { WatchedStore } from '../../properties/evidence/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { WatchedStore } from '../../testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, type Server } from '../server.js';
 import { memoryStore } from '../store/memoryStore.js';

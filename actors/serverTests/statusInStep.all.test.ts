@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { playServers } from '../../properties/evidence/testSupport/searches/embeddedServers/serverSearch.js';
+import { playServers } from '../../properties/evidence/searches/embeddedServers/serverSearch.js';
 
 it('a listener sees the new role in the step in which a leader steps down', async () => {
   expect(await playServers(114207511)).toBeUndefined();

@@ -1,6 +1,6 @@
 /** Two separately bootstrapped clusters with the same name must not harm each other. */
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, type Server } from '../server.js';
 import type { LogStore } from '../store/logStore.js';

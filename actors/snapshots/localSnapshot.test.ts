@@ -2,11 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/state/configuration.js';
 import type { Snapshot } from '../../machines/state/context.js';
-import {
-  type FailingCall,
-  WatchedStore,
-} from '../../properties/evidence/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { type FailingCall, WatchedStore } from '../../testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { SnapshotContent } from '../applying/snapshotContent.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { LocalSnapshots } from './localSnapshot.js';

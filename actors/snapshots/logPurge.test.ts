@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { LogPurge } from './logPurge.js';
 
 it('a purge waits for its snapshot, and ends before the next one begins', () => {

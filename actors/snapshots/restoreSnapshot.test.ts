@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/state/configuration.js';
 import type { LogBase } from '../../machines/state/log.js';
-import { stateMachineOf } from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
-import { WatchedStore } from '../../properties/evidence/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { stateMachineOf } from '../../testSupport/harnesses/actorHarness.js';
+import { WatchedStore } from '../../testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { SnapshotHead } from '../applying/snapshotContent.js';
 import { memoryStore } from '../store/memoryStore.js';

@@ -1,12 +1,12 @@
 /** Tests that the decoder rejects corrupt and malformed snapshots. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import {
   concatBytes,
   decodeInChunks,
   encodedSnapshot,
   snapshotContent,
-} from '../../properties/evidence/testSupport/snapshots/writtenSnapshot.js';
+} from '../../testSupport/snapshots/writtenSnapshot.js';
 import { sessionLimits } from '../applying/sessions.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 import {

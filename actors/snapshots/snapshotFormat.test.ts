@@ -6,7 +6,7 @@ import {
   encodedSnapshot,
   head,
   snapshotContent,
-} from '../../properties/evidence/testSupport/snapshots/writtenSnapshot.js';
+} from '../../testSupport/snapshots/writtenSnapshot.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, snapshotFormat } from './snapshotFormat.js';
 

@@ -1,11 +1,11 @@
 /** Tests that a leader replaces a snapshot that it cannot read, on simulated disks. */
 import { describe, expect, it } from 'vitest';
-import { stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import type { SectorDisk } from '../../sim/disks/disk.js';
 import type { Host } from '../../sim/host.js';
 import { benign } from '../../sim/schedule.js';
 import { Simulation } from '../../sim/simulation.js';
+import { stateMachine } from '../../testSupport/runs/busyRun.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
 
 type Damage = (disk: SectorDisk, file: string) => void;

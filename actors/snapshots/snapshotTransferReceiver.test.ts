@@ -3,11 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { noConfiguration } from '../../machines/state/configuration.js';
 import type { Snapshot } from '../../machines/state/context.js';
 import type { LogBase } from '../../machines/state/log.js';
-import {
-  type FailingCall,
-  WatchedStore,
-} from '../../properties/evidence/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { type FailingCall, WatchedStore } from '../../testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
 import { encodeSnapshot } from './snapshotFormat.js';

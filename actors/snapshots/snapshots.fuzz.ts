@@ -11,12 +11,9 @@ import type { Entry } from '../../machines/state/entry.js';
 import { Log, type LogBase } from '../../machines/state/log.js';
 import type { InstallSnapshotRequest, Message } from '../../machines/state/messages.js';
 import { defaultSettings } from '../../machines/state/settings.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { holds, same } from '../../properties/evidence/testSupport/searches/components/checks.js';
-import {
-  ignore,
-  takeSteps,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
+import { holds, same } from '../../properties/evidence/searches/components/checks.js';
+import { ignore, takeSteps } from '../../properties/evidence/searches/components/draws.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import { Applier } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { baseAt, SteppedDisk } from '../store/wal/walStore.fuzz.js';

@@ -3,12 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/state/configuration.js';
 import { type Entry, proposal } from '../../machines/state/entry.js';
 import { Log, type LogBase, logStart } from '../../machines/state/log.js';
-import {
-  entriesAfter,
-  members,
-  threeServers,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { startSnapshots } from '../../properties/evidence/testSupport/snapshots/snapshotsHarness.js';
+import { entriesAfter, members, threeServers } from '../../testSupport/charts/script.js';
+import { startSnapshots } from '../../testSupport/snapshots/snapshotsHarness.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 
 const command = (length: number) => new Uint8Array(length).fill(7);

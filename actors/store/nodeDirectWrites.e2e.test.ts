@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { resultOf } from '../../testing/contracts/contractHelpers.js';
+import { needs } from '../../testSupport/programs.js';
+import { slow } from '../../testSupport/sampling.js';
 import { DirectWrites, openDirectWrites } from './nodeDirectWrites.js';
 import { NodeDiskFile } from './nodeDiskFile.js';
 

@@ -5,14 +5,14 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname } from 'node:path';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { holds, same } from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { holds, same } from '../../properties/evidence/searches/components/checks.js';
 import {
   drawBytes,
   errorWith,
   ignore,
   takeSteps,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/searches/components/draws.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import { concatChunks } from '../wire/bytes.js';
 import type { DiskFile, Done, GrowingFile, Release } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';

@@ -12,7 +12,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { needs, probe } from '../../properties/evidence/testSupport/programs.js';
+import { needs, probe } from '../../testSupport/programs.js';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 import { lockByFile, lockFolder } from './nodeDiskLock.js';

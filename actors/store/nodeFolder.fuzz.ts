@@ -6,9 +6,9 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { Violated } from '../../properties/evidence/testSupport/runs/programChecks.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
+import { Dice } from '../../testSupport/runs/dice.js';
+import { Violated } from '../../testSupport/runs/programChecks.js';
 import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 

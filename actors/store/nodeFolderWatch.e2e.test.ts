@@ -2,7 +2,7 @@ import { mkdtempSync, renameSync, rmSync, statSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { FolderWatch } from './nodeFolderWatch.js';
 
 it.each(['moved', 'replaced'])('reports a file that is %s after several checks', async (fate) => {

@@ -1,8 +1,8 @@
 /** The files of `walCrash.fuzz.ts`: which are open, and how they are damaged. */
 
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import type { DiskImage } from '../../sim/disks/diskPolicies.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import type { DiskFile, Done, ReadableFile } from '../store/disk.js';
 import { segmentNumber } from '../store/wal/walFormat.js';
 import { identityName } from '../store/wal/walIdentity.js';

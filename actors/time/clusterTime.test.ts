@@ -1,8 +1,8 @@
 /** Tests of how a server with a wrong clock adopts the cluster's time. */
 import { describe, expect, it } from 'vitest';
 import { type EntryKind, proposal } from '../../machines/state/entry.js';
-import { appendEntries } from '../../properties/evidence/testSupport/charts/script.js';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { appendEntries } from '../../testSupport/charts/script.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { ClusterTime } from './clusterTime.js';
 import { steadyClock } from './steadyClock.js';
 

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { backoffMs, pollUntil, type RetryPolicy, scheduleRetry, sleep } from './retry.js';
 
 const delaysOf = (policy: RetryPolicy, length: number) =>

@@ -1,6 +1,6 @@
 /** Tests that small corrections are followed at once, jumps slowly, and wrong dates not at all. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { steadyClock } from './steadyClock.js';
 
 const minute = 60_000;

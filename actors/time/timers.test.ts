@@ -1,6 +1,6 @@
 /** Tests of when the timers fire, and when they must not. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { Timers } from './timers.js';
 
 type TimerName = 'election' | 'heartbeat';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import { encodeReport } from '../membersFormat.js';
 import type { Address } from './address.js';
 import { LeaderWatch } from './leaderWatch.js';

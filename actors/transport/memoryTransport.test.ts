@@ -1,7 +1,6 @@
 import { finalize } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { Message } from '../../machines/state/messages.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { transportContract } from '../../testing/contracts/transportContract.js';
 import {
   closeTransport,
@@ -10,6 +9,7 @@ import {
   sessionlessRequest,
   type TransportPair,
 } from '../../testing/contracts/transportPair.js';
+import { slow } from '../../testSupport/sampling.js';
 import { systemClock } from '../time/clock.js';
 import { type MemoryNetworkOptions, memoryNetwork } from './memoryTransport.js';
 import type { ForwardAnswer, Transport, TransportOptions } from './transport.js';

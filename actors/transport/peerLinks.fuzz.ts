@@ -5,13 +5,13 @@
  */
 import net from 'node:net';
 import type { Message } from '../../machines/state/messages.js';
-import { holds, same } from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { holds, same } from '../../properties/evidence/searches/components/checks.js';
 import {
   drawBytes,
   drawSteps,
   ignore,
   requestOf,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/searches/components/draws.js';
 import { baseAt } from '../store/wal/walStore.fuzz.js';
 import { entry } from '../testSupport/walHistory.fixture.js';
 import { memoryNetwork } from './memoryTransport.js';

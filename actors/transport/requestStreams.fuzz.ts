@@ -6,8 +6,7 @@
 
 import { isCommandKind } from '../../machines/state/entry.js';
 import { overloadRefusal } from '../../machines/state/outcome.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { holds, same } from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { holds, same } from '../../properties/evidence/searches/components/checks.js';
 import {
   drawBytes,
   drawSteps,
@@ -15,8 +14,9 @@ import {
   requestOf,
   sumOf,
   takeAny,
-} from '../../properties/evidence/testSupport/searches/components/draws.js';
-import { VirtualNode } from '../../properties/evidence/testSupport/virtualNode/nodeVirtualNode.js';
+} from '../../properties/evidence/searches/components/draws.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
+import { VirtualNode } from '../../testSupport/virtualNode/nodeVirtualNode.js';
 import { featureLevelOfKind } from '../capabilities.js';
 import { encodeReport, type MembersReport } from '../membersFormat.js';
 import { omittedResultAt } from './forwardFormat.js';

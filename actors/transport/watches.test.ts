@@ -1,6 +1,6 @@
 /** Tests the server side of watches. */
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../testSupport/manualClock.js';
 import type { ForwardAnswer } from './transport.js';
 import { Watches, type WatchLimits } from './watches.js';
 

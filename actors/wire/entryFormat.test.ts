@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entryKinds } from '../../machines/state/entry.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { entryHeaderBytes, readEntry, writeEntry } from './entryFormat.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { heartbeat } from '../../testing/contracts/transportPair.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ByteWriter } from './bytes.js';
 import { FragmentAssembler, MemoryBudget } from './frameFragments.js';
 import { encodeMessage } from './wire.js';

@@ -3,11 +3,8 @@
  * must refuse the rest with its own error.
  */
 
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import {
-  codeOrResult,
-  same,
-} from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { codeOrResult, same } from '../../properties/evidence/searches/components/checks.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
 import {
   decodeForwardRequest,
   decodeForwardResponse,

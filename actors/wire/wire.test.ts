@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Entry, entryKinds, proposal } from '../../machines/state/entry.js';
 import type { AppendEntriesRequest, Message } from '../../machines/state/messages.js';
 import { withReport } from '../../machines/state/messages.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { decodeMessage, encodeMessage, largePayloadOf, mayCarryEntries } from './wire.js';
 import { WireError } from './wireError.js';

@@ -1,9 +1,9 @@
 /** The module for `serve --machines`: the probe, and the machines that hold a backlog. */
 import { createMachine, setup } from 'xstate';
-import { probe } from '../../properties/evidence/testSupport/actorProbes/failoverProbe.js';
 import { type Replicated, replicate } from '../../services/replicated/replicate.js';
 import { activity } from '../../services/replicated/step/activity.js';
 import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
+import { probe } from '../../testSupport/actorProbes/failoverProbe.js';
 
 /** How many waiting items the event `fill` adds. */
 export const itemsPerInstance = 50;

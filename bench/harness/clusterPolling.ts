@@ -2,7 +2,7 @@
 
 import { fetchReport } from '../../cli/cluster/client/serverReports.js';
 import { waitFor } from '../../cli/polling.js';
-import type { KvReport } from '../../services/host/group/serverReport.js';
+import type { KvReport } from '../../services/platform/host/group/serverReport.js';
 
 /** The fields of a server's status that both raftchart and etcd report. */
 export type ServerStatus = Pick<

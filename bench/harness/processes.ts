@@ -6,7 +6,7 @@
 import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { compiledMainPath, ManagedProcess } from '../../cli/managedProcess.js';
-import { nodeOptions } from '../../services/host/nodeProcessFlags.js';
+import { nodeOptions } from '../../services/platform/host/nodeProcessFlags.js';
 
 const runningProcesses = new Set<ManagedProcess>();
 const temporaryFolders = new Set<string>();

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { compiledMainPath, type ManagedProcess } from '../../cli/managedProcess.js';
 import { waitFor } from '../../cli/polling.js';
 import { maxOf } from '../../machines/basics/arrays.js';
-import { nodeOptions } from '../../services/host/nodeProcessFlags.js';
+import { nodeOptions } from '../../services/platform/host/nodeProcessFlags.js';
 import type { ClusterLayout } from '../harness/clusterLayout.js';
 import type { ClusterStatus, ServerStatus } from '../harness/clusterPolling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../harness/processCluster.js';

@@ -2,12 +2,18 @@
 
 import { textOf } from '../../cli/cluster/client/resp.js';
 import { waitFor } from '../../cli/polling.js';
-import { keySlot } from '../../services/host/protocol/keySlot.js';
-import { latin1Bytes } from '../../services/host/protocol/latin1.js';
-import type { ShardGroupReport, ShardsReport } from '../../services/sharding/admin/shardsReport.js';
-import { rangeContaining, type Shards } from '../../services/sharding/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
-import type { ShardConfiguration } from '../../services/sharding/shards/shardConfiguration.js';
+import { keySlot } from '../../services/platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../services/platform/redis/protocol/latin1.js';
+import type {
+  ShardGroupReport,
+  ShardsReport,
+} from '../../services/platform/sharding/admin/shardsReport.js';
+import {
+  rangeContaining,
+  type Shards,
+} from '../../services/platform/sharding/shardable/shardRanges.js';
+import type { ShardsEvent } from '../../services/platform/sharding/shards/planning/nextConfiguration.js';
+import type { ShardConfiguration } from '../../services/platform/sharding/shards/shardConfiguration.js';
 import { withClient } from '../cluster/respLoad.js';
 import { keyName } from '../cluster/workload.js';
 import { serverIndexOf } from '../harness/processCluster.js';

@@ -1,8 +1,8 @@
 /** Measures the throughput of several groups, the cost of a slot move, and how many slots move. */
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/basics/arrays.js';
-import { slotCount } from '../../services/host/protocol/keySlot.js';
-import { subtractRange } from '../../services/sharding/shardable/shardRanges.js';
+import { slotCount } from '../../services/platform/redis/protocol/keySlot.js';
+import { subtractRange } from '../../services/platform/sharding/shardable/shardRanges.js';
 import { type Load, type LoadResult, runAndClose } from '../cluster/closedLoop.js';
 import { RespClient, respGenerator } from '../cluster/respLoad.js';
 import { benchKeys, valueBytes } from '../cluster/workload.js';

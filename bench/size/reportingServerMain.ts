@@ -3,8 +3,8 @@
  * event-loop delay and prints reports to stdout. Its only argument is the server's options as JSON.
  */
 import type { Status } from '../../actors/observing/status.js';
-import type { KvServerOptions } from '../../services/host/serverOptions.js';
 import { kvServer } from '../../services/kv/service/nodeKvServer.js';
+import type { KvServerOptions } from '../../services/platform/host/serverOptions.js';
 import { type LoopSample, reportLine, samplePeriodMs } from './serverReports.js';
 
 /** Interval between reports while the status does not change. */

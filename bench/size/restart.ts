@@ -5,8 +5,8 @@
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import { type Entry, proposal } from '../../machines/state/entry.js';
-import { encodeCommand } from '../../services/host/protocol/commandEncoding.js';
 import { operation } from '../../services/kv/store/kvCommand.js';
+import { encodeCommand } from '../../services/platform/redis/protocol/commandEncoding.js';
 import { runAndClose } from '../cluster/closedLoop.js';
 import { benchValue, keyName } from '../cluster/workload.js';
 import { makeBenchFolder } from '../harness/processes.js';

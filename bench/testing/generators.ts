@@ -10,11 +10,11 @@ import {
 } from 'xstate';
 import { getShortestPaths, getSimplePaths } from 'xstate/graph';
 import { activeNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
-import { historyText, stateText } from '../../testing/formatState.js';
-import { canReceive } from '../../testing/model/childActors.js';
-import { MachineModel, type Model, type ModelState } from '../../testing/model/model.js';
-import { paths } from '../../testing/paths.js';
-import { type Sut, waitEvent } from '../../testing/systemUnderTest.js';
+import { historyText, stateText } from '../../testing/charts/formatState.js';
+import { canReceive } from '../../testing/charts/model/childActors.js';
+import { MachineModel, type Model, type ModelState } from '../../testing/charts/model/model.js';
+import { paths } from '../../testing/charts/paths.js';
+import { type Sut, waitEvent } from '../../testing/charts/systemUnderTest.js';
 import { amountMax, type Chart, machineOf } from './charts.js';
 import type { View } from './mutate.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
-import { stateText } from '../../testing/formatState.js';
+import { stateText } from '../../testing/charts/formatState.js';
+import { slow } from '../../testSupport/sampling.js';
 import { charts, machineOf } from './charts.js';
 import { differs, mutantsOf } from './mutate.js';
 

@@ -1,7 +1,7 @@
 /** Mutates a chart mechanically, and decides which mutants differ from it in behaviour. */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import { historyText, stateText } from '../../testing/formatState.js';
-import { MachineModel, type Model, type ModelState } from '../../testing/model/model.js';
+import { historyText, stateText } from '../../testing/charts/formatState.js';
+import { MachineModel, type Model, type ModelState } from '../../testing/charts/model/model.js';
 import { amountMax, type Chart, machineOf, type State, type Transition } from './charts.js';
 
 export interface Mutant {

@@ -3,8 +3,8 @@
  * from the original chart by raftchart, `xstate/graph` and fast-check commands. The other two get
  * as many steps as raftchart's defaults take.
  */
-import { stateText } from '../../testing/formatState.js';
-import { PathFailed } from '../../testing/pathFailedError.js';
+import { stateText } from '../../testing/charts/formatState.js';
+import { PathFailed } from '../../testing/charts/pathFailedError.js';
 import { type Print, tableLines } from '../table.js';
 import { type Chart, charts, machineOf } from './charts.js';
 import { commandSuite, fails, graphSuite, programOf, raftchartTests } from './generators.js';

@@ -6,10 +6,10 @@ import Fastify from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
-import { overrideLimits } from '../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import type { LiveViewOptions } from '../../services/operations/monitoring/live/nodeLiveRoutes.js';
-import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
+import type { LiveViewOptions } from '../../services/platform/operations/monitoring/live/nodeLiveRoutes.js';
+import { createMonitoringHandler } from '../../services/platform/operations/monitoring/nodeMonitoringHandler.js';
+import { sharded } from '../../services/platform/sharding/shards/sharded.js';
+import { ShardedClient } from '../../services/platform/sharding/shards/shardedClient.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { activity } from '../../services/replicated/step/activity.js';
@@ -17,8 +17,8 @@ import {
   orderMachines,
   TroubledOrders,
 } from '../../services/replicated/testSupport/troubledOrders.fixture.js';
-import { sharded } from '../../services/sharding/shards/sharded.js';
-import { ShardedClient } from '../../services/sharding/shards/shardedClient.js';
+import { overrideLimits } from '../../testSupport/actorProbes/limitOverrides.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { runInProcess } from '../testSupport/inProcess.fixture.js';
 
 type Group = Cluster<any, any, any, any>;

@@ -6,7 +6,7 @@ import {
   type ContextFilter,
   instanceConditions,
   type RepairOperation,
-} from '../../services/operations/admin/actorAdmin.js';
+} from '../../services/platform/operations/admin/actorAdmin.js';
 import type { Actions } from '../actions.js';
 import { addressValue, countValue } from '../optionValues.js';
 import type { AdminOptions } from './adminClient.js';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
+import { AdminHttpError } from '../../services/platform/operations/admin/httpAdmin.js';
 import { stateText, withAdmin } from './adminClient.js';
 
 const http = 'http://127.0.0.1:7300';

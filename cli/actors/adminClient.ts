@@ -4,12 +4,12 @@ import type {
   ActiveStates,
   ActorAdmin,
   AdminFilter,
-} from '../../services/operations/admin/actorAdmin.js';
+} from '../../services/platform/operations/admin/actorAdmin.js';
 import {
   AdminHttpError,
   httpAdmin,
   type PostJson,
-} from '../../services/operations/admin/httpAdmin.js';
+} from '../../services/platform/operations/admin/httpAdmin.js';
 import { badInput, CliError } from '../cliError.js';
 import { secretOfVariable } from '../environment.js';
 import { type JsonOption, printResult } from '../terminal/printResult.js';

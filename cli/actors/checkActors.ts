@@ -1,6 +1,6 @@
 /** `raftchart actors check`: tries a module's machines on a backup or a running cluster. */
 import { RaftError } from '../../actors/raftError.js';
-import type { ActiveStates } from '../../services/operations/admin/actorAdmin.js';
+import type { ActiveStates } from '../../services/platform/operations/admin/actorAdmin.js';
 import type { DeployConsequence } from '../../services/replicated/admin/consequences.js';
 import { findUnfitInstances } from '../../services/replicated/admin/findUnfitInstances.js';
 import { definitionOf } from '../../services/replicated/replicate.js';

@@ -7,9 +7,9 @@ import type {
   RepairOperation,
   RepairOutcome,
   RepairRequest,
-} from '../../services/operations/admin/actorAdmin.js';
-import { repeatedIdReason } from '../../services/operations/admin/actorAdmin.js';
-import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
+} from '../../services/platform/operations/admin/actorAdmin.js';
+import { repeatedIdReason } from '../../services/platform/operations/admin/actorAdmin.js';
+import { AdminHttpError } from '../../services/platform/operations/admin/httpAdmin.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, textTable } from '../terminal/textTable.js';
 import {

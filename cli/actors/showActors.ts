@@ -1,5 +1,5 @@
 /** Implements `raftchart actors list`, `show` and `history`. */
-import { waitTexts } from '../../services/operations/admin/activityWaits.js';
+import { waitTexts } from '../../services/platform/operations/admin/activityWaits.js';
 import type {
   ActivityDescription,
   ActorAdmin,
@@ -15,7 +15,7 @@ import type {
   MachineSummary,
   RangeFilter,
   WaitingMessage,
-} from '../../services/operations/admin/actorAdmin.js';
+} from '../../services/platform/operations/admin/actorAdmin.js';
 import { idOf } from '../../services/replicated/web/protocol.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, rightColumn, textTable } from '../terminal/textTable.js';

@@ -1,6 +1,9 @@
 /** Implements `raftchart actors list --deploy`. */
-import { codeText, type GroupProgress } from '../../services/operations/admin/deployProgress.js';
-import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
+import {
+  codeText,
+  type GroupProgress,
+} from '../../services/platform/operations/admin/deployProgress.js';
+import { AdminHttpError } from '../../services/platform/operations/admin/httpAdmin.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, textTable } from '../terminal/textTable.js';
 import { type AdminOptions, printInstances, withAdmin } from './adminClient.js';

@@ -2,7 +2,7 @@
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { outputOf, Processes, testWorkspace } from '../testSupport/processes.fixture.js';
 
 it('a slow script is limited in every group, logged, and followed by a snapshot', async () => {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 import { ServeCluster } from '../testSupport/serveCluster.fixture.js';
 

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { type CommandRun, mainPath, TempWorkspace } from '../testSupport/commandRun.fixture.js';
 import { runInProcess } from '../testSupport/inProcess.fixture.js';
 import { ServeCluster, type ServeClusterMember } from '../testSupport/serveCluster.fixture.js';

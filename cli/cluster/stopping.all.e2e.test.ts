@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 import { ServeCluster, type ServeClusterMember } from '../testSupport/serveCluster.fixture.js';
 

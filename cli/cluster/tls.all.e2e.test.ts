@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 import { ServeCluster } from '../testSupport/serveCluster.fixture.js';
 

@@ -5,11 +5,11 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ownFeatureLevel, ownRelease } from '../../actors/capabilities.js';
 import { buildRelease, historyOf } from '../../bench/harness/release.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
-import { workMeter } from '../../services/host/protocol/workMeter.js';
 import { defaultEntryLimits } from '../../services/kv/store/entryLimits.js';
 import { LimitedStore } from '../../services/kv/testSupport/limitedStore.fixture.js';
+import { workMeter } from '../../services/platform/redis/protocol/workMeter.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import { mainPath } from '../testSupport/commandRun.fixture.js';
 import {
   outputOf,

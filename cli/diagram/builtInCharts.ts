@@ -8,15 +8,15 @@ import { progressMachine } from '../../machines/state/progress.js';
 import { installationMachine } from '../../machines/state/snapshotInstallation.js';
 import { job } from '../../services/mapReduce/job/job.js';
 import { board } from '../../services/mapReduce/job/jobQueue.js';
+import { moveMachine } from '../../services/platform/sharding/shards/moves/moveMachine.js';
+import { rebalanceMachine } from '../../services/platform/sharding/shards/moves/rebalanceMachine.js';
+import { shards } from '../../services/platform/sharding/shards/planning/shardController.js';
+import { coordinatorMachine } from '../../services/platform/sharding/transactions/coordinatorMachine.js';
 import { counter } from '../../services/replicated/recipes/counter.js';
 import { cron } from '../../services/replicated/recipes/cron.js';
 import { map } from '../../services/replicated/recipes/map.js';
 import { queue } from '../../services/replicated/recipes/queue.js';
 import { lock } from '../../services/replicated/recipes/semaphore.js';
-import { moveMachine } from '../../services/sharding/shards/moves/moveMachine.js';
-import { rebalanceMachine } from '../../services/sharding/shards/moves/rebalanceMachine.js';
-import { shards } from '../../services/sharding/shards/planning/shardController.js';
-import { coordinatorMachine } from '../../services/sharding/transactions/coordinatorMachine.js';
 import type { BuiltInChartName } from './diagramNames.js';
 
 export interface BuiltInChart {

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
 import { pipelineOf } from '../../diagram/testSupport/largeCharts.fixture.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { CliError } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
 import type { DiagramOptions } from './diagram.js';

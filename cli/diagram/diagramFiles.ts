@@ -7,8 +7,8 @@ import {
   modulePattern,
   readSource,
   seemsToHoldMachine,
-} from '../../services/loading/charts/nodeSourceFiles.js';
-import { parameterReason } from '../../services/loading/charts/placeholder.js';
+} from '../../diagram/loading/nodeSourceFiles.js';
+import { parameterReason } from '../../diagram/loading/placeholder.js';
 import { badInput } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
 import {

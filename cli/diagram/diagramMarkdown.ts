@@ -1,8 +1,8 @@
 /** Draws the diagrams that the marked blocks of a Markdown file ask for. */
 import path from 'node:path';
 import { Command } from 'commander';
+import { readSource } from '../../diagram/loading/nodeSourceFiles.js';
 import { fencedCode, markedBlocksOf, withBlockText } from '../../diagram/markdownBlocks.js';
-import { readSource } from '../../services/loading/charts/nodeSourceFiles.js';
 import { badInput } from '../cliError.js';
 import { type DiagramOptions, formatOf, renderDiagram } from './diagram.js';
 import { withDrawingOptions } from './diagramCommand.js';

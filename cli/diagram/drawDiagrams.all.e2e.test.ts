@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import type { CliError } from '../cliError.js';
 import type { DiagramOptions } from './diagram.js';
 import { diagramSource } from './diagramSource.js';

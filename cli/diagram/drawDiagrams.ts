@@ -4,7 +4,7 @@
  *
  * Parts: `diagramFiles.ts` expands patterns, `diagramSource.ts` selects a machine, and `diagram.ts`
  * renders one chart. `loading/` runs an application's modules in a process of their own, in which
- * `services/loading/charts` finds the machines.
+ * `diagram/loading` finds the machines.
  */
 
 import { existsSync, statSync } from 'node:fs';

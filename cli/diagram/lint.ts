@@ -7,7 +7,7 @@ import {
   type LintRule,
   warningRules,
 } from '../../diagram/lint/lintRules.js';
-import { readSource } from '../../services/loading/charts/nodeSourceFiles.js';
+import { readSource } from '../../diagram/loading/nodeSourceFiles.js';
 import { badInput, CliError } from '../cliError.js';
 import {
   expandPatterns,

@@ -11,7 +11,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { mainPath } from '../testSupport/commandRun.fixture.js';
 
 const folder = fs.mkdtempSync(path.join(tmpdir(), 'raftchart-effects-'));

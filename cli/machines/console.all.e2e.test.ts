@@ -1,8 +1,8 @@
 import process from 'node:process';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { eventually, hangTimeoutMs } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import {
   axeFindings,
   chromiumProgram,

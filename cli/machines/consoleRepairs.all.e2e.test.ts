@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import process from 'node:process';
 import type { Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { eventually, hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
-import type { ActorAdmin } from '../../services/operations/admin/actorAdmin.js';
-import { httpAdmin } from '../../services/operations/admin/httpAdmin.js';
+import type { ActorAdmin } from '../../services/platform/operations/admin/actorAdmin.js';
+import { httpAdmin } from '../../services/platform/operations/admin/httpAdmin.js';
+import { eventually, hangTimeoutMs } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import {
   axeFindings,
   chromiumProgram,

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { createWebClient } from '../../services/replicated/web/webClient.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { freePorts } from '../freePorts.js';
 import type { CommandRun } from '../testSupport/commandRun.fixture.js';
 import { outputOf } from '../testSupport/processes.fixture.js';

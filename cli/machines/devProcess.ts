@@ -4,7 +4,7 @@ import { Session } from 'node:inspector';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
-import { modulePath } from '../../services/loading/nodeErrorLocation.js';
+import { modulePath } from '../../services/platform/loading/nodeErrorLocation.js';
 import { definitionOf } from '../../services/replicated/replicate.js';
 import { logStrayRejections } from '../../services/replicated/sandbox/nodeActivityScope.js';
 import type { DevServer } from '../../services/replicated/server/dev/devServer.js';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { systemClock } from '../../actors/time/clock.js';
 import { sleep } from '../../actors/time/retry.js';
-import { eventually, hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually, hangTimeoutMs } from '../../testSupport/eventually.js';
 import { machineCluster } from '../testSupport/machineCluster.fixture.js';
 import { projectWith } from '../testSupport/project.fixture.js';
 

@@ -1,8 +1,8 @@
 /** Loads the module that `--machines` names. Every import in it runs as it would in the app. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { importModule } from '../../services/loading/nodeImportModule.js';
-import { describeLoadError } from '../../services/loading/nodeLoadError.js';
+import { importModule } from '../../services/platform/loading/nodeImportModule.js';
+import { describeLoadError } from '../../services/platform/loading/nodeLoadError.js';
 import { isMachine } from '../../services/replicated/model/packing/childLogic.js';
 import { type Replicated, replicate } from '../../services/replicated/replicate.js';
 import type { WebHandlerOptions } from '../../services/replicated/web/webHandler.js';

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { mainPath, TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const workplace = new TempWorkspace();

@@ -3,7 +3,6 @@ import { cpSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { triesAll } from '../../properties/evidence/testSupport/sampling.js';
 import { indexer } from '../../services/mapReduce/apps/indexer.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
@@ -14,6 +13,7 @@ import {
 } from '../../services/mapReduce/testSupport/exampleText.fixture.js';
 import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/testSupport/sequential.fixture.js';
+import { triesAll } from '../../testSupport/sampling.js';
 import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const appsFolder = fileURLToPath(new URL('../../services/mapReduce/testApps/', import.meta.url));

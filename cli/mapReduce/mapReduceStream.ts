@@ -2,11 +2,11 @@
 
 import { resolve } from 'node:path';
 import process from 'node:process';
-import { addErrorLocation } from '../../services/loading/nodeErrorLocation.js';
 import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeHadoopStreaming.js';
 import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/tasks/nodeLoadApp.js';
 import { readPairs } from '../../services/mapReduce/tasks/nodeSortedRunReader.js';
 import { pipeSource } from '../../services/mapReduce/tasks/nodeStdinReader.js';
+import { addErrorLocation } from '../../services/platform/loading/nodeErrorLocation.js';
 import { throwAsCliError } from '../cliError.js';
 import type { StreamOptions } from './mapReduceOptions.js';
 

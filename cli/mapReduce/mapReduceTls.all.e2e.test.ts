@@ -3,7 +3,6 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import {
   exampleNames,
@@ -11,6 +10,7 @@ import {
 } from '../../services/mapReduce/testSupport/exampleText.fixture.js';
 import { readOutputs } from '../../services/mapReduce/testSupport/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/testSupport/sequential.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { freePorts } from '../freePorts.js';
 import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 

@@ -10,8 +10,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { deflateRawSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import { initialScenario } from '../../ui/playground/edits.js';
 import { lessons } from '../../ui/playground/lessons.js';
 import {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { addressText } from '../../actors/transport/address.js';
-import { HttpListener } from '../../services/operations/http/nodeHttpListener.js';
+import { HttpListener } from '../../services/platform/operations/http/nodeHttpListener.js';
 import { throwAsCliError } from '../cliError.js';
 import { writeOutputFile } from '../outputFile.js';
 import { StopSignals } from '../terminal/stopSignals.js';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { sampleOf } from '../../properties/evidence/testSupport/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
+import { sampleOf } from '../../testSupport/sampling.js';
 import { traceSchema } from '../../tools/reference/traceSchema.js';
 import { CommandRun } from '../testSupport/commandRun.fixture.js';
 
@@ -27,7 +27,7 @@ const run = (folder: string, ...args: string[]) => resultOf(new CommandRun(folde
 function runWithBug(folder: string, ...args: string[]) {
   // The bundles of `dist` do not expose the class, so the process runs the compiled modules.
   const compiled = (name: string) => new URL(`../../.build/${name}`, import.meta.url);
-  const sequencer = compiled('services/sharding/shards/routing/shardSequencer.js');
+  const sequencer = compiled('services/platform/sharding/shards/routing/shardSequencer.js');
   const bug = `import { ShardSequencer } from ${JSON.stringify(sequencer)};
     const { submit } = ShardSequencer.prototype;
     ShardSequencer.prototype.submit = function (command, shards, done) {

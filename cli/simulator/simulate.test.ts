@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { simulate } from './simulate.js';
 
 let folder = '';

@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import { expect } from 'vitest';
 import { ioredisClient } from '../../bench/harness/ioredisClient.js';
 import { defaultSettings } from '../../machines/state/settings.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 
 const clientCount = 6;
 const pauseMs = 3;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../testSupport/eventually.js';
 import { ManagedProcess } from '../managedProcess.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

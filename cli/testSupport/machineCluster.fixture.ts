@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { expect, onTestFinished } from 'vitest';
 import { ClusterLayout } from '../../bench/harness/clusterLayout.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { createWebClient } from '../../services/replicated/web/webClient.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { freePorts } from '../freePorts.js';
 import { CommandRun, mainPath, type TempWorkspace } from './commandRun.fixture.js';
 

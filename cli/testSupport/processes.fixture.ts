@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { ClusterLayout, identityArgs } from '../../bench/harness/clusterLayout.js';
 import { ioredisClient } from '../../bench/harness/ioredisClient.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { type CommandRun, TempWorkspace } from './commandRun.fixture.js';
 
 /** Returns a workspace that is removed when the test ends. */

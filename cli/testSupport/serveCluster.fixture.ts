@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { ClusterLayout, type ServerLayout, serverArgs } from '../../bench/harness/clusterLayout.js';
 import { ioredisClient } from '../../bench/harness/ioredisClient.js';
 import { serverIndexOf } from '../../bench/harness/processCluster.js';
-import { hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../testSupport/eventually.js';
 import { type CommandRun, type TempWorkspace } from './commandRun.fixture.js';
 
 /** `run` is undefined until the server is started. */

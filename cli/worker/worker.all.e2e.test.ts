@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { createActor, toPromise } from 'xstate';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,
   stoppedLater,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { freePorts } from '../freePorts.js';
 import { machineCluster } from '../testSupport/machineCluster.fixture.js';
 import { outputOf } from '../testSupport/processes.fixture.js';

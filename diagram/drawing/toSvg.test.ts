@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { chartOf, statesOf } from '../chart.js';
 import { toOverviewSvg, toSvg } from './toSvg.js';
 

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { needs } from '../../testSupport/programs.js';
 import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 import { type Chart, chartOf, statesOf } from '../chart.js';
 import { toSvg } from '../drawing/toSvg.js';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { needs } from '../../testSupport/programs.js';
 import { chartOf } from '../chart.js';
 import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';

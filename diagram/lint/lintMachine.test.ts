@@ -10,7 +10,7 @@ import {
   transition,
 } from 'xstate';
 import { activeStateNodes, historyStateIds } from '../../machines/xstate/xstateInternals.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { randomMachines } from '../testSupport/randomCharts.fixture.js';
 import { lintMachine } from './lintMachine.js';
 import type { LintRule } from './lintRules.js';

@@ -1,7 +1,7 @@
 /** Explores the page of a large chart in Chromium, and compares its steps with XState's. */
 import { expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine, SimulatedClock } from 'xstate';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { needs } from '../../testSupport/programs.js';
 import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 import { chartOf } from '../chart.js';
 import { pipelineOf, wristwatch } from '../testSupport/largeCharts.fixture.js';

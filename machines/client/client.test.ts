@@ -5,7 +5,7 @@ import {
   done,
   harnessWithSession,
   refused,
-} from '../../properties/evidence/testSupport/harnesses/clientHarness.js';
+} from '../../testSupport/harnesses/clientHarness.js';
 
 describe('a client’s session', () => {
   it('is opened when the first command comes, and not before', () => {

@@ -9,7 +9,7 @@ import {
   type Send,
   type StepListener,
   threw,
-} from '../../properties/evidence/testSupport/harnesses/clientHarness.js';
+} from '../../testSupport/harnesses/clientHarness.js';
 import { overloadRefusal } from '../state/outcome.js';
 import { clientMachine } from './client.js';
 import type { ClientState } from './clientStepper.js';

@@ -1,10 +1,10 @@
 /** Backtracking: the leader finds the last matching entry, one term at a time (§5.3, Figure 7). */
 import * as fc from 'fast-check';
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import { exchangeMessages } from '../../properties/evidence/testSupport/charts/exchangeMessages.js';
-import { conflicted } from '../../properties/evidence/testSupport/charts/script.js';
-import type { StartServer } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { exchangeMessages } from '../../testSupport/charts/exchangeMessages.js';
+import { conflicted } from '../../testSupport/charts/script.js';
+import type { StartServer } from '../../testSupport/charts/serverHarness.js';
 import type { Message } from '../state/messages.js';
 
 /** Figure 7: the leader's log when it is elected in term 8. */

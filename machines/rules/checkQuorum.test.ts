@@ -3,7 +3,7 @@
  * clients can find the new leader (thesis §6.2).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appended,
   conflicted,
@@ -11,8 +11,8 @@ import {
   installed,
   logOfTerms,
   members,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

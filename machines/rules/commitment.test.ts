@@ -1,14 +1,14 @@
 /** When a leader may commit an entry, and how followers learn of it (§5.3, §5.4.2, Figure 8). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import { exchangeMessages } from '../../properties/evidence/testSupport/charts/exchangeMessages.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { exchangeMessages } from '../../testSupport/charts/exchangeMessages.js';
 import {
   appendEntries,
   appended,
   conflicted,
   fiveServers,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const acknowledge = (s1: ServerHarness, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));

@@ -3,7 +3,7 @@
  * gives up leadership. With a full disk it accepts no entries.
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -11,7 +11,7 @@ import {
   requestPreVote,
   requestVote,
   timeoutNow,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

@@ -3,15 +3,15 @@
  * write number that each outgoing message waits for.
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
   requestPreVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const awaitedWrites = (s1: ServerHarness) => [...new Set(s1.sends.map(({ awaits }) => awaits))];
 const writeNumbers = (s1: ServerHarness) => s1.writes.map(({ number }) => number);

@@ -1,6 +1,6 @@
 /** Elections from the candidate's side (§5.2). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -10,8 +10,8 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };

@@ -1,12 +1,7 @@
 /** AppendEntries from the follower's side (Figure 2, AppendEntries 1 to 5; §5.3). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appendEntries,
-  entriesAfter,
-  entry,
-  logBase,
-} from '../../properties/evidence/testSupport/charts/script.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appendEntries, entriesAfter, entry, logBase } from '../../testSupport/charts/script.js';
 import type { AppendEntriesResponse } from '../state/messages.js';
 
 const consistencyCheck: Cases = {

@@ -1,12 +1,8 @@
 /** Grace periods, after a blocking entry and after a restart. */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appendEntries,
-  requestPreVote,
-  requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appendEntries, requestPreVote, requestVote } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 function at(nowMs: number, s1: ServerHarness): ServerHarness {
   s1.nowMs = nowMs;

@@ -1,6 +1,6 @@
 /** InstallSnapshot from the follower's side (§7, Figure 13). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   configurationEntry,
@@ -8,14 +8,14 @@ import {
   logOfTerms,
   members,
   snapshotAt,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import {
   chunkWrites,
   completing,
   followerOfThree,
   requestedChunks,
   snapshotChunk,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+} from '../../testSupport/snapshots/snapshotFixtures.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

@@ -3,7 +3,7 @@
  * that majority withholds its votes until the lease ends (thesis §6.4.1).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -14,11 +14,8 @@ import {
   members,
   requestPreVote,
   requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type {
-  ServerHarness,
-  StartServer,
-} from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness, StartServer } from '../../testSupport/charts/serverHarness.js';
 
 const leaseReads = { leaseReads: true };
 

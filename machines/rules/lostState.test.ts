@@ -1,17 +1,14 @@
 /** Detection of servers that lost durable state, as after a restore from an old backup. */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
   conflicted,
   entriesAfter,
   installSnapshot,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  progressOf2,
-  sendingTo2,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+} from '../../testSupport/charts/script.js';
+import { progressOf2, sendingTo2 } from '../../testSupport/snapshots/snapshotFixtures.js';
 import type { Entry } from '../state/entry.js';
 
 const twoLeaders: Cases = {

@@ -1,6 +1,6 @@
 /** Which configuration is in effect, and which servers count in it (§6; thesis §4.2.1). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -10,8 +10,8 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 import { encodeConfiguration } from '../state/configuration.js';
 import { proposal } from '../state/entry.js';
 

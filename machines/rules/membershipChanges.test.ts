@@ -3,13 +3,9 @@
  * learners, thesis §4.2.1; removing the leader, thesis §4.2.2).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appended,
-  configurationEntry,
-  members,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appended, configurationEntry, members } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 import { changeState } from '../state/membershipChange.js';
 
 const acknowledge = (s1: ServerHarness, from: string, match = s1.context.log.lastIndex) =>

@@ -1,12 +1,8 @@
 /** Pre-vote from the requester's side: a server that cannot win disrupts no one (thesis §9.6). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appendEntries,
-  fiveServers,
-  preVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appendEntries, fiveServers, preVote } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };

@@ -3,15 +3,15 @@
  * thesis §6.4).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appended,
   conflicted,
   fiveServers,
   logOfTerms,
   members,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 /** Returns the round numbers of the requests sent in the last step. */
 const roundsSent = (s1: ServerHarness) =>

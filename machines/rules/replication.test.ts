@@ -1,8 +1,8 @@
 /** Replication from the leader's side (§5.3): probing until the logs match, then pipelining. */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import { appended, conflicted } from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appended, conflicted } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 import { proposal } from '../state/entry.js';
 
 /** Returns the entry indexes sent to a server, one list per message. */

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
-import { start } from '../../properties/evidence/testSupport/charts/cases.js';
+import { start } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   conflicted,
   requestVote,
   snapshotAt,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import {
   completing,
   followerOfThree,
   progressOf2,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+} from '../../testSupport/snapshots/snapshotFixtures.js';
 import { grantVote } from './election.js';
 import { hasLostAcknowledgedEntries } from './lostState.js';
 import { updateTerm } from './terms.js';

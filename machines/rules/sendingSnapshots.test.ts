@@ -1,13 +1,13 @@
 /** InstallSnapshot from the leader's side (§7, Figure 13). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appended,
   conflicted,
   entriesAfter,
   installed,
   logBase,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import {
   chunksTo,
   entriesTo2,
@@ -15,7 +15,7 @@ import {
   noTrailingEntries,
   progressOf2,
   sendingTo2,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+} from '../../testSupport/snapshots/snapshotFixtures.js';
 
 const starting: Cases = {
   'a follower that needs compacted entries gets the snapshot (§7)': (start) => {

@@ -3,14 +3,14 @@
  * fall below the settings.
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   preVote,
   requestPreVote,
   requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const electionTimers = (minMs: number, maxMs: number) => [
   { type: 'setTimer', timer: 'election', minMs, maxMs },

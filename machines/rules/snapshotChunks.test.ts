@@ -3,19 +3,15 @@
  * or leader intervenes (§7).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appendEntries,
-  logBase,
-  snapshotAt,
-} from '../../properties/evidence/testSupport/charts/script.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appendEntries, logBase, snapshotAt } from '../../testSupport/charts/script.js';
 import {
   chunkWrites,
   completing,
   followerOfThree,
   requestedChunks,
   snapshotChunk,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+} from '../../testSupport/snapshots/snapshotFixtures.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

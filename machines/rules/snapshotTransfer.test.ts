@@ -4,13 +4,10 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { start } from '../../properties/evidence/testSupport/charts/cases.js';
-import { appended } from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
-import {
-  leaderOfTen,
-  noTrailingEntries,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+import { start } from '../../testSupport/charts/cases.js';
+import { appended } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
+import { leaderOfTen, noTrailingEntries } from '../../testSupport/snapshots/snapshotFixtures.js';
 import type { Snapshot } from '../state/context.js';
 import type { Effect, StoreChunk } from '../state/effects.js';
 import type { ServerId } from '../state/entry.js';

@@ -1,6 +1,6 @@
 /** Log compaction (§7): which entries it removes, and which it keeps for slow followers. */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   conflicted,
   entry,
@@ -8,14 +8,14 @@ import {
   installed,
   logBase,
   logOfTerms,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import {
   chunksTo,
   entriesTo2,
   leaderOfTen,
   noTrailingEntries,
   sendingTo2,
-} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
+} from '../../testSupport/snapshots/snapshotFixtures.js';
 
 const compacting: Cases = {
   'a snapshot removes the entries that it covers (§7)': (start) => {

@@ -3,13 +3,13 @@
  * newer term (thesis §4.2.3, §6.2).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   fiveServers,
   requestPreVote,
   requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 
 const granted = { type: 'RequestVoteResponse', voteGranted: true };
 

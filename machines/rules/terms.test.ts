@@ -1,10 +1,6 @@
 /** Terms: every role adopts a newer term from any message, and never an older one (§5.1). */
 import { expect } from 'vitest';
-import {
-  type Cases,
-  type ProtocolCase,
-  runCases,
-} from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, type ProtocolCase, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -14,11 +10,8 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type {
-  ServerHarness,
-  StartServer,
-} from '../../properties/evidence/testSupport/charts/serverHarness.js';
+} from '../../testSupport/charts/script.js';
+import type { ServerHarness, StartServer } from '../../testSupport/charts/serverHarness.js';
 import type { Message } from '../state/messages.js';
 
 /** Factories for a server in each role and substate, in term 4. */

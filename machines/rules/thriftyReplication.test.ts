@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { fiveServers } from '../../properties/evidence/testSupport/charts/script.js';
-import {
-  ServerHarness,
-  type ServerSetup,
-} from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { fiveServers } from '../../testSupport/charts/script.js';
+import { ServerHarness, type ServerSetup } from '../../testSupport/charts/serverHarness.js';
 
 /** Returns a leader whose entry 3 was committed by `fastFollowers`; the others responded later. */
 function committedBy(fastFollowers: readonly string[], options: ServerSetup = {}): ServerHarness {

@@ -1,7 +1,7 @@
 /** The `tick` entries with which a leader fires the timers of an idle state machine. */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const tickDue = { type: 'tickDue', atMs: 0 } as const;
 const proposes = ({ effects }: ServerHarness) => effects.some(({ type }) => type === 'proposeTick');

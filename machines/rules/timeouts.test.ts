@@ -1,10 +1,6 @@
 import { expect, it } from 'vitest';
-import { start } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appendEntries,
-  requestPreVote,
-  timeoutNow,
-} from '../../properties/evidence/testSupport/charts/script.js';
+import { start } from '../../testSupport/charts/cases.js';
+import { appendEntries, requestPreVote, timeoutNow } from '../../testSupport/charts/script.js';
 import { restartElectionTimer } from './terms.js';
 import { longestSilenceMs } from './timeouts.js';
 

@@ -3,7 +3,7 @@
  * did, servers that cannot win could keep an electable one from campaigning.
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -11,7 +11,7 @@ import {
   requestPreVote,
   requestVote,
   vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
+} from '../../testSupport/charts/script.js';
 import type { ServerEvent } from '../state/context.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };

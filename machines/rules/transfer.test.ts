@@ -3,14 +3,9 @@
  * (thesis §3.10).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  appended,
-  logOfTerms,
-  members,
-  requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { appended, logOfTerms, members, requestVote } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 /** Returns the recipients of TimeoutNow in the last step. */
 const timeoutNowTargets = (s1: ServerHarness) => s1.sent('TimeoutNowRequest').map(({ to }) => to);

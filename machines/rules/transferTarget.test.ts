@@ -3,14 +3,10 @@
  * servers vote for it (thesis §3.10).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import { exchangeMessages } from '../../properties/evidence/testSupport/charts/exchangeMessages.js';
-import {
-  appendEntries,
-  timeoutNow,
-  vote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { exchangeMessages } from '../../testSupport/charts/exchangeMessages.js';
+import { appendEntries, timeoutNow, vote } from '../../testSupport/charts/script.js';
+import type { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 
 const timeoutNowCases: Cases = {
   'TimeoutNow starts an election immediately, without a pre-vote': (start) => {

@@ -1,14 +1,8 @@
 /** Elections from the voter's side (§5.2, §5.4.1; pre-vote, thesis §9.6). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
-import {
-  requestPreVote,
-  requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import type {
-  ServerHarness,
-  StartServer,
-} from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../testSupport/charts/cases.js';
+import { requestPreVote, requestVote } from '../../testSupport/charts/script.js';
+import type { ServerHarness, StartServer } from '../../testSupport/charts/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

@@ -1,6 +1,6 @@
 /** Tests a configuration's voters, replication targets and encoding (§6). */
 import { describe, expect, it } from 'vitest';
-import { members } from '../../properties/evidence/testSupport/charts/script.js';
+import { members } from '../../testSupport/charts/script.js';
 import {
   configuration,
   decodeConfiguration,

@@ -1,12 +1,8 @@
 /** Tests `Log` against a model that keeps a plain array for every version. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  entriesAfter,
-  entry,
-  logBase,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { entriesAfter, entry, logBase } from '../../testSupport/charts/script.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { Entry } from './entry.js';
 import { Log, type LogBase } from './log.js';
 

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { entriesAfter } from '../../properties/evidence/testSupport/charts/script.js';
+import { entriesAfter } from '../../testSupport/charts/script.js';
 import { Log } from './log.js';
 
 function compactedLog(): readonly [Log, readonly WeakRef<object>[]] {

@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, type EventFrom } from 'xstate';
-import { members } from '../../properties/evidence/testSupport/charts/script.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { members } from '../../testSupport/charts/script.js';
+import { slow } from '../../testSupport/sampling.js';
 import { decodeConfiguration, encodeConfiguration } from './configuration.js';
 import { changeMachine, changeState, votersOf } from './membershipChange.js';
 

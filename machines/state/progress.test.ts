@@ -2,12 +2,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
-import {
-  type StateConfig,
-  withoutOnePart,
-} from '../../properties/evidence/testSupport/charts/chartMutants.js';
-import { logBase } from '../../properties/evidence/testSupport/charts/script.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { type StateConfig, withoutOnePart } from '../../testSupport/charts/chartMutants.js';
+import { logBase } from '../../testSupport/charts/script.js';
+import { slow } from '../../testSupport/sampling.js';
 import {
   afterAccepted,
   afterChunkSent,

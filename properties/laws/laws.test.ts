@@ -1,7 +1,7 @@
 /** Tests of the Raft invariants: each must detect a hand-written run that violates it. */
 import { describe, expect, it } from 'vitest';
-import { entry, logBase } from '../evidence/testSupport/charts/script.js';
-import { ScriptedRun } from '../evidence/testSupport/runs/scriptedRun.js';
+import { entry, logBase } from '../../testSupport/charts/script.js';
+import { ScriptedRun } from '../../testSupport/runs/scriptedRun.js';
 import { electionSafety } from './raft/electionSafety.js';
 import { leaderAppendOnly } from './raft/leaderAppendOnly.js';
 import { leaderCompleteness } from './raft/leaderCompleteness.js';

@@ -1,6 +1,6 @@
 /** Tests that the required situations are counted, and reported when they are missing. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { assertTried, NotTried, search } from '../search/assertLaws.js';
 import { allLaws } from './allLaws.js';
 import {

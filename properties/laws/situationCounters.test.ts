@@ -4,8 +4,8 @@ import type { ServerContext } from '../../machines/state/context.js';
 import type { Leadership } from '../../machines/state/leadership.js';
 import { Log } from '../../machines/state/log.js';
 import type { Installation } from '../../machines/state/snapshotInstallation.js';
-import { entriesAfter, logBase, snapshotAt } from '../evidence/testSupport/charts/script.js';
-import { ScriptedDiskRun } from '../evidence/testSupport/runs/scriptedDiskRun.js';
+import { entriesAfter, logBase, snapshotAt } from '../../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import { electionSituations, leadershipSituations, logSituations } from './situationCounters.js';
 
 /** Returns the counters that are not zero. */

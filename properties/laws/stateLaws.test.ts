@@ -6,14 +6,9 @@ import { configuration } from '../../machines/state/configuration.js';
 import { type Entry, proposal } from '../../machines/state/entry.js';
 import { benign } from '../../sim/schedule.js';
 import { simulate } from '../../sim/simulation.js';
-import {
-  configurationEntry,
-  entry,
-  logBase,
-  members,
-} from '../evidence/testSupport/charts/script.js';
-import { ScriptedDiskRun } from '../evidence/testSupport/runs/scriptedDiskRun.js';
-import { ScriptedRun } from '../evidence/testSupport/runs/scriptedRun.js';
+import { configurationEntry, entry, logBase, members } from '../../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
+import { ScriptedRun } from '../../testSupport/runs/scriptedRun.js';
 import { sessionsFollowTheLog } from './clients/sessionsFollowTheLog.js';
 import { configurationFollowsTheLog } from './raft/configurationFollowsTheLog.js';
 import { monotonicIndexes } from './raft/monotonicIndexes.js';

@@ -1,6 +1,6 @@
 /** Tests of the invariant that checks why transitions are unreachable. */
 import { describe, expect, it } from 'vitest';
-import { ScriptedDiskRun } from '../evidence/testSupport/runs/scriptedDiskRun.js';
+import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import { unreachableAreNotTaken } from './unreachableTransitions.js';
 
 const transfer = { to: 'b', sinceMs: 0, isTold: false };

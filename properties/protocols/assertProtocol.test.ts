@@ -6,9 +6,9 @@ import { type AnyStateMachine, assign, createMachine, emit, fromPromise } from '
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { benign } from '../../sim/schedule.js';
-import { loseRpcs } from '../../testing/linkOperators.js';
+import { loseRpcs } from '../../testing/cluster/linkOperators.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { PageRun } from '../../ui/runPage/runViewModel.js';
-import { slow } from '../evidence/testSupport/sampling.js';
 import { LawBroken, NotTried } from '../search/assertLaws.js';
 import { assertProtocol, searchProtocol } from './assertProtocol.js';
 import { playProtocol } from './playProtocol.js';

@@ -16,7 +16,7 @@
  *   assertions), and `assertTried` fails if a required one never occurred.
  * - ../laws/transitionCounter.ts measures which transitions of the statecharts were taken, and
  *   targetedSchedules.ts reaches the rare ones.
- * - ../evidence/testSupport/mutants injects known bugs, to verify that the search finds them.
+ * - ../evidence/mutants injects known bugs, to verify that the search finds them.
  *
  * Invariants:
  * - A case determines its run, so every failure can be replayed.

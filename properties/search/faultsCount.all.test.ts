@@ -7,13 +7,9 @@ import * as reading from '../../machines/rules/reads.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { type Mutant, provide, withMutant } from '../evidence/testSupport/mutants/mutant.js';
-import {
-  commandsEvery,
-  faultFree,
-  mutantSchedules,
-} from '../evidence/testSupport/mutants/mutantSchedules.js';
-import { sampleOf, triesAll } from '../evidence/testSupport/sampling.js';
+import { sampleOf, triesAll } from '../../testSupport/sampling.js';
+import { type Mutant, provide, withMutant } from '../evidence/mutants/mutant.js';
+import { commandsEvery, faultFree, mutantSchedules } from '../evidence/mutants/mutantSchedules.js';
 import { allLaws } from '../laws/allLaws.js';
 import { requiredOfLongCampaigns, requiredSituations } from '../laws/requiredSituations.js';
 import { type Campaign, campaign } from './campaign.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import type { Law } from '../../sim/law.js';
-import { slow } from '../evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { assertLaws, LawBroken, type Search } from './assertLaws.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-report-'));

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { noChange } from '../../machines/rules/terms.js';
 import { rule } from '../../machines/xstate/rule.js';
-import { provide } from '../evidence/testSupport/mutants/mutant.js';
+import { provide } from '../evidence/mutants/mutant.js';
 import { type Case, drawn } from './campaign.js';
 import { play } from './play.js';
 import { faultKinds, schedules } from './schedules.js';

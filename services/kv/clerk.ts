@@ -4,8 +4,8 @@
  * messages are lost.
  */
 
-import { commandFromFields, encodeCommand } from '../host/protocol/commandEncoding.js';
-import { type Reply, replyType } from '../host/protocol/reply.js';
+import { commandFromFields, encodeCommand } from '../platform/redis/protocol/commandEncoding.js';
+import { type Reply, replyType } from '../platform/redis/protocol/reply.js';
 import { operation } from './store/kvCommand.js';
 
 /** How a `Clerk` reaches the store: a Raft client or a server. Commands and replies are bytes. */

@@ -4,11 +4,8 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  jobSchedules,
-  withBadRecords,
-} from '../../properties/evidence/testSupport/runs/jobSchedules.js';
 import type { Fault } from '../../sim/faults/fault.js';
+import { jobSchedules, withBadRecords } from '../../testSupport/runs/jobSchedules.js';
 import { checkJob, type SimulatedEnd, simulateJob } from './testSupport/simulatedJob.fixture.js';
 
 const mapTasks = 6;

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { replicate } from './replicate.js';
 import { activity } from './step/activity.js';
 import { sendToInstance } from './step/messages/sendToInstance.js';

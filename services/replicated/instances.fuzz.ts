@@ -7,15 +7,12 @@
  * same states or stop.
  */
 
-import {
-  burn,
-  SimulatedInterrupter,
-} from '../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { checkBookkeeping } from '../../properties/evidence/testSupport/actorProbes/storeChecks.js';
-import { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../properties/evidence/testSupport/searches/components/checks.js';
-import { withLimits } from '../../properties/evidence/testSupport/searches/components/draws.js';
+import { thrownBy } from '../../properties/evidence/searches/components/checks.js';
+import { withLimits } from '../../properties/evidence/searches/components/draws.js';
+import { burn, SimulatedInterrupter } from '../../testSupport/actorProbes/simulatedInterrupter.js';
+import { checkBookkeeping } from '../../testSupport/actorProbes/storeChecks.js';
+import { Dice } from '../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../testSupport/runs/programChecks.js';
 import { Instances } from './instances.js';
 import { shardOf } from './log/sharding/shardsOfRequest.js';
 import { parseState } from './model/packing/packedState.js';

@@ -27,9 +27,13 @@ import type {
   HasMachineOverviews,
   InstanceStatistics,
   MachineOverview,
-} from '../operations/monitoring/machineOverview.js';
-import type { IncrementalTake, Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
-import type { Shards } from '../sharding/shardable/shardRanges.js';
+} from '../platform/operations/monitoring/machineOverview.js';
+import type {
+  IncrementalTake,
+  Shardable,
+  ShardPiece,
+} from '../platform/sharding/shardable/shardable.js';
+import type { Shards } from '../platform/sharding/shardable/shardRanges.js';
 import type { ServerWorker } from './leader/activities/serverWorker.js';
 import { WorkerFeed } from './leader/activities/workerFeed.js';
 import { Deployment, type DeploymentHost, hasCodeFor } from './leader/deploys/deployment.js';

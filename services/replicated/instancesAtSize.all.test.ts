@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { setup } from 'xstate';
-import { triesAll } from '../../properties/evidence/testSupport/sampling.js';
+import { triesAll } from '../../testSupport/sampling.js';
 import type { Instances } from './instances.js';
 import { limits } from './model/limits.js';
 import { replicate } from './replicate.js';

@@ -8,7 +8,7 @@ import { bootstrapServer, createServer, type RaftEvent } from '../../actors/serv
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import type { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 

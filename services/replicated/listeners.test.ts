@@ -1,7 +1,7 @@
 /** A listener of the app runs in the middle of an update, and must not be able to break it off. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { createTestCluster } from '../../testing/createTestCluster.js';
+import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
 import type { ActorConnection } from './client/followChanges.js';
 import { type Replicated, replicate } from './replicate.js';
 import { startWorker } from './server/client/nodeWorker.js';

@@ -1,7 +1,7 @@
 /** Replicated actors refuse the mistakes that would otherwise give wrong results in silence. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { and, createMachine, not, setup, spawnChild, stateIn } from 'xstate';
-import { createTestCluster } from '../../testing/createTestCluster.js';
+import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
 import { actorAdmin } from './admin/createActorAdmin.js';
 import { attachSearch } from './leader/searchHooks.js';
 import { replicate } from './replicate.js';

@@ -1,7 +1,7 @@
 /** Replicated actors with `@xstate/react`, under StrictMode, in a real browser. */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { needs } from '../../testSupport/programs.js';
 import { chromiumProgram } from '../../ui/testSupport/browser.fixture.js';
 import { buildPage, type OpenPage, openPage } from './testSupport/reactPage.fixture.js';
 

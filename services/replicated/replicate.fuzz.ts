@@ -1,15 +1,10 @@
 /** Invalid options, requests, commands and snapshots. Each is refused, and changes nothing. */
 import { assign, createMachine } from 'xstate';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
-import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-  outcomeOf,
-  Violated,
-} from '../../properties/evidence/testSupport/runs/programChecks.js';
-import { refused } from '../../properties/evidence/testSupport/searches/cluster/world.js';
-import { createTestCluster } from '../../testing/createTestCluster.js';
+import { refused } from '../../properties/evidence/searches/cluster/world.js';
+import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
+import type { Dice } from '../../testSupport/runs/dice.js';
+import { check, checkEqual, outcomeOf, Violated } from '../../testSupport/runs/programChecks.js';
 import { actorAdmin } from './admin/createActorAdmin.js';
 import type { ActorConnection } from './client/followChanges.js';
 import type { Instances } from './instances.js';

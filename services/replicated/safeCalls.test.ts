@@ -1,8 +1,8 @@
 /** The rules that keep an early, late or repeated call from being lost or applied twice. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createActor, createMachine } from 'xstate';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../testing/createTestCluster.js';
+import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
+import { slow } from '../../testSupport/sampling.js';
 import { actorAdmin } from './admin/createActorAdmin.js';
 import { findUnfitInstances } from './admin/findUnfitInstances.js';
 import { replicate } from './replicate.js';

@@ -1,7 +1,7 @@
 /** The compiler checks this file: each `@ts-expect-error` fails the build if its line compiles. */
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, createMachine, setup } from 'xstate';
-import { createTestCluster } from '../../testing/createTestCluster.js';
+import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
 import { type Replicated, replicate } from './replicate.js';
 import { replicateStrict, typedSendToInstance } from './strictTypes.js';
 import { createWebClient } from './web/webClient.js';

@@ -12,7 +12,7 @@ import type {
   SnapshotFrom,
   StateValueFrom,
 } from 'xstate';
-import type { ContextFilter, FieldRange } from '../operations/admin/actorAdmin.js';
+import type { ContextFilter, FieldRange } from '../platform/operations/admin/actorAdmin.js';
 import type { ActorConnection } from './client/followChanges.js';
 import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
 import type { InstanceCounts } from './reads/listing/scanInstances.js';

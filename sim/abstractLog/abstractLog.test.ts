@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fromReducer } from '../../actors/applying/fromReducer.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { Fault } from '../faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../groups/groupsSchedule.js';
 import { Simulation } from '../simulation.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { playForTrace } from '../../properties/search/play.js';
 import { recordCase } from '../../properties/search/recordCase.js';
+import { slow } from '../../testSupport/sampling.js';
 import { brokenFilm, staleDiskSchedule } from '../../ui/testSupport/pageFilms.fixture.js';
 import { stateName } from './stateChanges.js';
 

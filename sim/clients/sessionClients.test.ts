@@ -1,7 +1,7 @@
 /** Tests that session clients can stop, and that all their requests settle. */
 import { describe, expect, it } from 'vitest';
-import { play, start, stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
 import { readsAreFresh } from '../../properties/laws/raft/readsAreFresh.js';
+import { play, start, stateMachine } from '../../testSupport/runs/busyRun.js';
 import type { Law } from '../law.js';
 import type { Operation } from '../run.js';
 import { benign, type LoadItem, type Schedule } from '../schedule.js';

@@ -1,8 +1,8 @@
 /** Tests of data folders that are wiped, swapped, opened twice, or restored from an old copy. */
 import { describe, expect, it } from 'vitest';
-import { load, stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
+import { load, stateMachine } from '../../testSupport/runs/busyRun.js';
 import type { Fault, FaultWindow } from '../faults/fault.js';
 import type { Law, Violation } from '../law.js';
 import type { Run, ServerView } from '../run.js';

@@ -1,9 +1,9 @@
 /** Tests of segment change reports, and of recovery from a copy of the folder. */
 import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../actors/store/disk.js';
-import { load, stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
+import { load, stateMachine } from '../../testSupport/runs/busyRun.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { Law } from '../law.js';
 import { benign } from '../schedule.js';
 import { simulate } from '../simulation.js';

@@ -5,7 +5,7 @@ import type { Disk } from '../../actors/store/disk.js';
 import type { LogStore } from '../../actors/store/logStore.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/state/entry.js';
-import { busySchedule, play } from '../../properties/evidence/testSupport/runs/busyRun.js';
+import { busySchedule, play } from '../../testSupport/runs/busyRun.js';
 import type { Fault } from '../faults/fault.js';
 import { SectorDisk } from './disk.js';
 

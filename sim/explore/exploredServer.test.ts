@@ -7,17 +7,9 @@ import type { Effect, Send } from '../../machines/state/effects.js';
 import { Log } from '../../machines/state/log.js';
 import { defaultSettings } from '../../machines/state/settings.js';
 import { createStepper } from '../../machines/stepper.js';
-import {
-  type EventBuilder,
-  eventHistories,
-} from '../../properties/evidence/testSupport/charts/eventHistories.js';
-import {
-  appendEntries,
-  entry,
-  logOfTerms,
-  requestVote,
-} from '../../properties/evidence/testSupport/charts/script.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { type EventBuilder, eventHistories } from '../../testSupport/charts/eventHistories.js';
+import { appendEntries, entry, logOfTerms, requestVote } from '../../testSupport/charts/script.js';
+import { slow } from '../../testSupport/sampling.js';
 import { bootstrappedState, type ExploredServer, lateMs, ServerStepper } from './exploredServer.js';
 
 const durable = {

@@ -7,9 +7,9 @@ import * as election from '../../machines/rules/election.js';
 import type { server } from '../../machines/server.js';
 import type { EventOf, RuleResult, ServerContext } from '../../machines/state/context.js';
 import { rule } from '../../machines/xstate/rule.js';
-import { allMutants } from '../../properties/evidence/testSupport/mutants/allMutants.js';
-import { provide } from '../../properties/evidence/testSupport/mutants/mutant.js';
-import { busySchedule, start } from '../../properties/evidence/testSupport/runs/busyRun.js';
+import { allMutants } from '../../properties/evidence/mutants/allMutants.js';
+import { provide } from '../../properties/evidence/mutants/mutant.js';
+import { busySchedule, start } from '../../testSupport/runs/busyRun.js';
 import { benign } from '../schedule.js';
 import { type ExploreOptions, explore } from './explore.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ServerContext } from '../../machines/state/context.js';
 import { Log } from '../../machines/state/log.js';
-import { logOfTerms } from '../../properties/evidence/testSupport/charts/script.js';
+import { logOfTerms } from '../../testSupport/charts/script.js';
 import { type HistoryVariables, noHistory } from './history.js';
 import { type ClusterView, figureThreeInvariants } from './safetyProperties.js';
 

@@ -1,8 +1,8 @@
 /** Tests that a server which detects disk corruption stays down, and that no data is lost. */
 import { describe, expect, it } from 'vitest';
-import { load, stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
+import { load, stateMachine } from '../../testSupport/runs/busyRun.js';
 import type { Run, ServerView } from '../run.js';
 import { benign, type LoadItem, type Schedule } from '../schedule.js';
 import { Simulation } from '../simulation.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { load, start } from '../../properties/evidence/testSupport/runs/busyRun.js';
+import { load, start } from '../../testSupport/runs/busyRun.js';
 import { benign } from '../schedule.js';
 import type { FaultEvent, StepEvent, TraceEvent } from '../trace.js';
 import type { Fault } from './fault.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { networkFaultHarness } from '../../properties/evidence/testSupport/harnesses/networkFaultHarness.js';
+import { networkFaultHarness } from '../../testSupport/harnesses/networkFaultHarness.js';
 import type { ActiveFaults, OutgoingMessage } from '../network/activeFaults.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { type Fault } from './fault.js';

@@ -1,6 +1,6 @@
 /** Tests of the faults of one host: its process, clock and disk. */
 import { describe, expect, it } from 'vitest';
-import { load, start } from '../../properties/evidence/testSupport/runs/busyRun.js';
+import { load, start } from '../../testSupport/runs/busyRun.js';
 import { benign } from '../schedule.js';
 import type { Simulation } from '../simulation.js';
 import type { TraceEvent } from '../trace.js';

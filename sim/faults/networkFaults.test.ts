@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/state/messages.js';
-import { appendEntries, vote } from '../../properties/evidence/testSupport/charts/script.js';
-import { networkFaultHarness } from '../../properties/evidence/testSupport/harnesses/networkFaultHarness.js';
+import { appendEntries, vote } from '../../testSupport/charts/script.js';
+import { networkFaultHarness } from '../../testSupport/harnesses/networkFaultHarness.js';
 import { Network } from '../network/network.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';

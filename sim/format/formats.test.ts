@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { busySchedule, stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { schedules } from '../../properties/search/schedules.js';
+import { busySchedule, stateMachine } from '../../testSupport/runs/busyRun.js';
+import { slow } from '../../testSupport/sampling.js';
 import { traceSchema } from '../../tools/reference/traceSchema.js';
 import { record } from '../recording.js';
 import { simulate } from '../simulation.js';

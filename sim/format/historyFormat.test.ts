@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { load, play, windows } from '../../properties/evidence/testSupport/runs/busyRun.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { load, play, windows } from '../../testSupport/runs/busyRun.js';
+import { slow } from '../../testSupport/sampling.js';
 import { checkLinearizable } from '../linearizability/checkLinearizable.js';
 import type { Operation } from '../linearizability/operation.js';
 import { runningSum, type SumInput, sum } from '../linearizability/runningSum.js';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { LeaderContext } from '../../actors/applying/leaderContext.js';
 import { jsonCodec, type StateMachine } from '../../actors/applying/stateMachine.js';
 import { invariant } from '../../machines/basics/invariant.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { Directions } from './groupClients.js';
 import { benignGroups, type GroupsSchedule } from './groupsSchedule.js';
 import { type GroupServer, SimulatedGroups, simulateGroups } from './simulatedGroups.js';

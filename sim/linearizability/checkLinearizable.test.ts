@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { kvHistory } from '../testSupport/kvHistory.js';
 import { checkLinearizable, explanationOf } from './checkLinearizable.js';
 import { type KvInput, type KvValue, kv } from './kv.js';

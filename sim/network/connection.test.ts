@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Forwarded, ForwardRequest } from '../../actors/transport/transport.js';
-import { networkFaultHarness } from '../../properties/evidence/testSupport/harnesses/networkFaultHarness.js';
+import { networkFaultHarness } from '../../testSupport/harnesses/networkFaultHarness.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { Network } from './network.js';
 

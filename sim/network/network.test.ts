@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/state/messages.js';
-import { appendEntries, vote } from '../../properties/evidence/testSupport/charts/script.js';
-import { networkFaultHarness } from '../../properties/evidence/testSupport/harnesses/networkFaultHarness.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { appendEntries, vote } from '../../testSupport/charts/script.js';
+import { networkFaultHarness } from '../../testSupport/harnesses/networkFaultHarness.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { Deviation } from '../schedule.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { type MessageTransit, Network } from './network.js';

@@ -4,7 +4,7 @@
  * backpressure.
  */
 
-import type { ClientSocket } from '../../services/host/redis/clientSocket.js';
+import type { ClientSocket } from '../../services/platform/redis/clientSocket.js';
 import { draw, purposes } from '../random.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 

@@ -1,7 +1,7 @@
 /** Tests that the transaction checker accepts valid histories and names each anomaly. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import type { AnomalyName } from './anomaly.js';
 import { checkTransactions } from './checkTransactions.js';
 import type { ListStep, ListValue, Transaction } from './transaction.js';

@@ -1,10 +1,10 @@
 /** Runs the shardable contract on correct and on faulty state machines. */
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../services/host/protocol/commandEncoding.js';
-import { keySlot } from '../../services/host/protocol/keySlot.js';
 import { operation } from '../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
-import { shardedCounters } from '../../services/sharding/testSupport/shardedCounters.fixture.js';
+import { encodeCommand } from '../../services/platform/redis/protocol/commandEncoding.js';
+import { keySlot } from '../../services/platform/redis/protocol/keySlot.js';
+import { shardedCounters } from '../../services/platform/sharding/testSupport/shardedCounters.fixture.js';
 import { type ShardableUnderTest, shardableContract } from './shardableContract.js';
 
 const counters: ShardableUnderTest = {

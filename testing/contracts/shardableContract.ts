@@ -6,8 +6,11 @@ import {
   type WarningOptions,
   Warnings,
 } from '../../properties/search/warnings.js';
-import type { Shardable, ShardPiece } from '../../services/sharding/shardable/shardable.js';
-import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
+import type {
+  Shardable,
+  ShardPiece,
+} from '../../services/platform/sharding/shardable/shardable.js';
+import type { Shards } from '../../services/platform/sharding/shardable/shardRanges.js';
 import { resultKey } from '../../sim/valueKey.js';
 import { check } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';

@@ -9,7 +9,7 @@ import {
   resolveSnapshot,
 } from '../../services/replicated/model/packing/packedState.js';
 import { HostedMachine } from '../../services/replicated/step/evaluation/hostedMachine.js';
-import type { Sut } from '../systemUnderTest.js';
+import type { Sut } from '../charts/systemUnderTest.js';
 
 /** The log time of every step. The model must see the same time. */
 export const logTimeMs = 1_600_000_000_000;

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload, type SourceMapping } from 'node:module';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { exportedModules } from './packageModules.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
@@ -90,7 +90,7 @@ describe('a program loads neither the server nor the simulator if it only', () =
       job: 'tests a chart',
       program: `const { paths } = await import('raftchart/testing/charts');
         paths((await import('xstate')).createMachine({}));`,
-      needed: 'testing/checkChart.ts',
+      needed: 'testing/charts/checkChart.ts',
       bytesMax: 350_000,
     },
   ])('$job', slow, ({ program, needed, bytesMax }) => {

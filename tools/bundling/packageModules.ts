@@ -15,7 +15,7 @@ import { builtInApps } from '../../services/mapReduce/tasks/nodeLoadApp.js';
 /** Development dependencies that ship inside a chunk. Installed, they are ten times as large. */
 const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
 
-const xstateCheck = 'services/loading/checkXstateExports.js';
+const xstateCheck = 'services/platform/loading/checkXstateExports.js';
 
 /**
  * What Node loads for `xstate/graph`, by way of `imports` in package.json. XState 4 lacks that
@@ -179,7 +179,7 @@ function contentsName(modules: string, moduleIds: readonly string[]): string {
       path
         .relative(modules, id)
         .split(path.sep)
-        .find((name) => name !== 'services')!,
+        .find((name) => name !== 'services' && name !== 'platform')!,
   );
   return [...new Set(subsystems)]
     .filter((name) => name !== 'exports')

@@ -17,14 +17,12 @@ const randomRunCount = 300;
 const aftermathMs = 600;
 
 const { id, sources } = (await json(process.stdin)) as { id: string; sources: object };
-register('../../properties/evidence/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
+register('../../properties/evidence/mutants/nodeMutantLoad.js', import.meta.url, {
   data: sources,
 });
-const { allMutants } = await import('../../properties/evidence/testSupport/mutants/allMutants.js');
-const { withMutant } = await import('../../properties/evidence/testSupport/mutants/mutant.js');
-const { violationWith } = await import(
-  '../../properties/evidence/testSupport/mutants/mutantSearch.js'
-);
+const { allMutants } = await import('../../properties/evidence/mutants/allMutants.js');
+const { withMutant } = await import('../../properties/evidence/mutants/mutant.js');
+const { violationWith } = await import('../../properties/evidence/mutants/mutantSearch.js');
 const { randomCase, traceOf } = await import('./simulatorTraces.js');
 const mutant = allMutants.find((candidate) => candidate.id === id)!;
 

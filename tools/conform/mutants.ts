@@ -1,8 +1,8 @@
 /** Checks that validation rejects a trace of each safety mutant of the Raft core. */
 import { fork } from 'node:child_process';
 import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
-import { mutantTopics } from '../../properties/evidence/testSupport/mutants/allMutants.js';
-import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
+import { mutantTopics } from '../../properties/evidence/mutants/allMutants.js';
+import type { Mutant } from '../../properties/evidence/mutants/mutant.js';
 import type { Case } from '../../properties/search/campaign.js';
 import { mutantSources } from '../mutants/mutantVerdict.js';
 import { traceOf } from './simulatorTraces.js';

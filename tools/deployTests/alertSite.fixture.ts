@@ -3,7 +3,6 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 import { freeBasePort } from '../../cli/freePorts.js';
 import { redisClient } from '../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { FaultyServer } from '../../services/kv/faultTests/faultyServer.fixture.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
@@ -11,6 +10,7 @@ import {
   stoppedLater,
   temporaryFolder,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { poll } from './poll.fixture.js';
 import { expectAlert, type Scrape, scrape } from './prometheus.fixture.js';
 

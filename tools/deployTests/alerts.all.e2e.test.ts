@@ -9,14 +9,14 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { toStored } from '../../services/replicated/model/state/commandCodec.js';
 import {
   patient,
   stoppedLater,
   temporaryFolder,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import { machineMemoryBytes, type Server, Site, withMachines } from './alertSite.fixture.js';
 import { poll } from './poll.fixture.js';
 import { expectAlert, rules } from './prometheus.fixture.js';

@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { groupAddress } from '../../cli/cluster/client/groupPorts.js';
 import { hostedGroupsMax } from '../../cli/optionValues.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
-import { metricFamilies } from '../../services/operations/monitoring/metrics.js';
+import { metricFamilies } from '../../services/platform/operations/monitoring/metrics.js';
+import { needs } from '../../testSupport/programs.js';
 import {
   deployPath,
   deployText,

@@ -6,7 +6,7 @@ import { readdirSync } from 'node:fs';
 import process from 'node:process';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { eventually, hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually, hangTimeoutMs } from '../../testSupport/eventually.js';
 import {
   composeHosts,
   type Environment,

@@ -1,6 +1,6 @@
 /** Evaluates the alert that predicts a memory full of ids, on models of loads that last weeks. */
 import { expect, it } from 'vitest';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { needs } from '../../testSupport/programs.js';
 import { rules, runPromtool } from './prometheus.fixture.js';
 
 /** Sizes are in percent of the memory limit, and times in days. */

@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import { expect } from 'vitest';
 import { ioredisClient } from '../../bench/harness/ioredisClient.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
-import { eventually, shortSleep } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../testSupport/eventually.js';
 import { password } from './deployFiles.fixture.js';
 import type { Host, Network } from './hosts.fixture.js';
 

@@ -4,7 +4,7 @@
  * unknown one fails.
  */
 import { expect } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 import { commandsOf } from '../docTests/documentBlocks.fixture.js';
 import { deployText, imageEnvironment, maintenancePod } from './deployFiles.fixture.js';
 import type { Host, Network } from './hosts.fixture.js';

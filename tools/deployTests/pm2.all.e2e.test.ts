@@ -9,7 +9,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../actors/testSupport/nodeBuiltins.fixture.js';
 import { freePorts } from '../../cli/freePorts.js';
 import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
-import { eventually, shortSleep } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../testSupport/eventually.js';
 import { documentBlocks } from '../docTests/documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

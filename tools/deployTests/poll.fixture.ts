@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../testSupport/eventually.js';
 
 /** Like `eventually`, for attempts that cost processor time in several processes. */
 export function poll<T>(attempt: () => Promise<T>): Promise<T> {

@@ -6,8 +6,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { freeBasePort } from '../../cli/freePorts.js';
 import { outputOf } from '../../cli/testSupport/processes.fixture.js';
 import { projectWith, save } from '../../cli/testSupport/project.fixture.js';
-import { eventually, hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { eventually, hangTimeoutMs } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 
 const source = fileURLToPath(new URL('../../examples/billing', import.meta.url));

@@ -9,9 +9,9 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
-import { triesAll } from '../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
+import { triesAll } from '../../testSupport/sampling.js';
 import { commandsOf, documentBlocks, outputPattern } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
 

@@ -10,9 +10,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
 import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
-import { sampleOf } from '../../properties/evidence/testSupport/sampling.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { sampleOf } from '../../testSupport/sampling.js';
 import {
   apiExamples,
   type Block,

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
-import { eventually, shortSleep } from '../../properties/evidence/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../testSupport/eventually.js';
 
 const program = fileURLToPath(new URL('../../examples/fastify/main.js', import.meta.url));
 /** How long a server keeps serving after SIGTERM. */

@@ -10,14 +10,14 @@ import { ManagedProcess } from '../../cli/managedProcess.js';
 import { machineCluster, serverNumbers } from '../../cli/testSupport/machineCluster.fixture.js';
 import { outputOf, testWorkspace } from '../../cli/testSupport/processes.fixture.js';
 import { projectWith } from '../../cli/testSupport/project.fixture.js';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,
   stoppedLater,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import { documentBlocks } from './documentBlocks.fixture.js';
 
 const textOf = (name: string): string =>

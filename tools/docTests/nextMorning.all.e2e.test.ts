@@ -6,7 +6,7 @@ import * as xstate from 'xstate';
 import { type Replicated, replicate } from '../../services/replicated/replicate.js';
 import { activity } from '../../services/replicated/step/activity.js';
 import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
-import { createTestCluster } from '../../testing/createTestCluster.js';
+import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
 import { documentBlocks } from './documentBlocks.fixture.js';
 
 interface MachinesModule {

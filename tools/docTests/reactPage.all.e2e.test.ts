@@ -2,14 +2,14 @@
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
 import {
   type BuiltPage,
   buildPage,
   type OpenPage,
   openPage,
 } from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { eventually } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import { chromiumProgram } from '../../ui/testSupport/browser.fixture.js';
 
 const folder = fileURLToPath(new URL('../../examples/reference/react', import.meta.url));

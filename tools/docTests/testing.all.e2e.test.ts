@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { buildPage, openPage } from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { needs } from '../../testSupport/programs.js';
 import { chromiumPath, chromiumProgram } from '../../ui/testSupport/browser.fixture.js';
 import { documentBlocks } from './documentBlocks.fixture.js';
 

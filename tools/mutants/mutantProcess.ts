@@ -5,7 +5,7 @@
  */
 import { register } from 'node:module';
 import process from 'node:process';
-import type { MutantSearchOptions } from '../../properties/evidence/testSupport/mutants/mutantSearch.js';
+import type { MutantSearchOptions } from '../../properties/evidence/mutants/mutantSearch.js';
 import { processorMs } from '../search/processorTime.js';
 
 export interface MutantSearchRequest {
@@ -16,15 +16,11 @@ export interface MutantSearchRequest {
 }
 
 async function handleRequest({ id, sources, search }: MutantSearchRequest) {
-  register('../../properties/evidence/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
+  register('../../properties/evidence/mutants/nodeMutantLoad.js', import.meta.url, {
     data: sources,
   });
-  const { allMutants } = await import(
-    '../../properties/evidence/testSupport/mutants/allMutants.js'
-  );
-  const { searchMutant } = await import(
-    '../../properties/evidence/testSupport/mutants/mutantSearch.js'
-  );
+  const { allMutants } = await import('../../properties/evidence/mutants/allMutants.js');
+  const { searchMutant } = await import('../../properties/evidence/mutants/mutantSearch.js');
   const mutant = allMutants.find((candidate) => candidate.id === id);
   if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
   return searchMutant(mutant, { ...search, nowMs: processorMs });

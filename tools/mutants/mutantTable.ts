@@ -1,7 +1,7 @@
 /** Formats the results of mutation testing as a Markdown table. */
 
 import { countText } from '../../cli/terminal/formatCount.js';
-import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
+import type { Mutant } from '../../properties/evidence/mutants/mutant.js';
 import type { MutantVerdict, ScheduleSize } from './mutantVerdict.js';
 
 const tableHeader = `| id | bug | expected | found by | how | runs | seconds | reduced to |

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import {
   applyTextChange,
   type TextChange,
-} from '../../properties/evidence/testSupport/mutants/sourceReplacement.js';
+} from '../../properties/evidence/mutants/sourceReplacement.js';
 import { pagePartsPlugin } from '../bundling/pageParts.js';
 
 export const mutantVariable = 'RAFTCHART_MUTANT';

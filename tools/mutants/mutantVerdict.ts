@@ -4,18 +4,18 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
+import type { Mutant } from '../../properties/evidence/mutants/mutant.js';
 import {
   awaitViolation,
   type Detection,
   type MutantSearchOptions,
   type MutantSearchResult,
   spaceOf,
-} from '../../properties/evidence/testSupport/mutants/mutantSearch.js';
+} from '../../properties/evidence/mutants/mutantSearch.js';
 import {
   applyTextChange,
   type TextChange,
-} from '../../properties/evidence/testSupport/mutants/sourceReplacement.js';
+} from '../../properties/evidence/mutants/sourceReplacement.js';
 import type { Found } from '../../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../../sim/schedule.js';
@@ -201,7 +201,7 @@ function searchInChildProcess(
 
 /** The test files that remove each statechart part in turn, and expect a unit test to fail. */
 const removalTests = [
-  'properties/evidence/testSupport/mutants/removal.all.test.ts',
+  'properties/evidence/mutants/removal.all.test.ts',
   'machines/state/progress.test.ts',
   'machines/state/snapshotInstallation.test.ts',
 ];

@@ -18,8 +18,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { allMutants } from '../../properties/evidence/testSupport/mutants/allMutants.js';
-import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
+import { allMutants } from '../../properties/evidence/mutants/allMutants.js';
+import type { Mutant } from '../../properties/evidence/mutants/mutant.js';
 import { mutantTable } from './mutantTable.js';
 import {
   judgeMutant,

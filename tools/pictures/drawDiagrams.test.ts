@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../testSupport/sampling.js';
 import { drawDiagrams, layoutsPath, ownLayoutsText } from './drawDiagrams.js';
 
 const project = new URL('../../', import.meta.url);

@@ -10,7 +10,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { ServerId } from '../../machines/state/entry.js';
-import { allMutants } from '../../properties/evidence/testSupport/mutants/allMutants.js';
+import { allMutants } from '../../properties/evidence/mutants/allMutants.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { type Found, search } from '../../properties/search/assertLaws.js';
 import { recordCase } from '../../properties/search/recordCase.js';

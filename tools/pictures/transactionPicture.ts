@@ -7,13 +7,13 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { moveCommand } from '../../properties/evidence/testSupport/searches/layers/moves/runShardSchedule.js';
+import { moveCommand } from '../../properties/evidence/searches/layers/moves/runShardSchedule.js';
 import {
   allReads,
   transactionsRun,
-} from '../../properties/evidence/testSupport/searches/layers/transactions/runTransactionSchedule.js';
-import { jsonShardCodec } from '../../services/sharding/shards/shardCodec.js';
-import type { ParticipantResult } from '../../services/sharding/transactions/transactionCommand.js';
+} from '../../properties/evidence/searches/layers/transactions/runTransactionSchedule.js';
+import { jsonShardCodec } from '../../services/platform/sharding/shards/shardCodec.js';
+import type { ParticipantResult } from '../../services/platform/sharding/transactions/transactionCommand.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { svgStyle } from '../../ui/runPage/svgStyle.js';
 import { escapeXml } from '../../ui/runPage/svgText.js';

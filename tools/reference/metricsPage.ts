@@ -1,5 +1,5 @@
 /** Writes the manual's list of metrics from the metric table. */
-import { metricFamilies } from '../../services/operations/monitoring/metrics.js';
+import { metricFamilies } from '../../services/platform/operations/monitoring/metrics.js';
 
 const introduction = `\`npm run reference\` generates this page from the metric table.
 [Monitor a cluster](../../2-guides/operations/monitoring.md) shows how to collect the metrics.

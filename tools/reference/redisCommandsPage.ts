@@ -1,7 +1,8 @@
 /** Writes the manual's list of Redis commands from the command table. */
-import { withSubcommands } from '../../services/host/redis/commands/command.js';
-import type { RedisCommand } from '../../services/host/redis/session.js';
+
 import { redisCommands } from '../../services/kv/redis/commands/commandTable.js';
+import { withSubcommands } from '../../services/platform/redis/commands/command.js';
+import type { RedisCommand } from '../../services/platform/redis/session.js';
 
 const introduction = `\`npm run reference\` generates this page from the command table.
 [Redis clients](../../2-guides/store/redis.md) describes the differences from Redis, and

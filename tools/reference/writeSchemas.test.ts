@@ -2,7 +2,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { scopeOf } from '../../cli/simulator/runBatchOptions.js';
 import { campaignResult } from '../../cli/simulator/simulationReport.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { campaign } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
@@ -10,6 +9,7 @@ import { triggerSchema } from '../../sim/format/faultSchema.js';
 import { parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import { scheduleSchema } from '../../sim/format/scheduleFormat.js';
+import { slow } from '../../testSupport/sampling.js';
 import { publishedSchemas, writeSchemas } from './writeSchemas.js';
 
 const folder = new URL('../../docs/schemas/', import.meta.url);

@@ -1,7 +1,7 @@
 /** The report of how often the aimed runs have reached each pair of an operation and a fault. */
 import { leftColumn, rightColumn, textTable } from '../../cli/terminal/textTable.js';
-import { aimedCounts } from '../../properties/evidence/testSupport/searches/aimed/faultAimer.js';
-import { phaseTests } from '../../properties/evidence/testSupport/searches/aimed/phases.js';
+import { aimedCounts } from '../../properties/evidence/searches/aimed/faultAimer.js';
+import { phaseTests } from '../../properties/evidence/searches/aimed/phases.js';
 
 /** Returns a table of the pairs, and a line with the phases of each operation that was reached. */
 export function aimReport(situations: readonly Readonly<Record<string, number>>[]): string[] {

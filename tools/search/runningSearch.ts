@@ -7,12 +7,12 @@ import type {
   ScheduleSearch,
   SeedSearch,
   Workload,
-} from '../../properties/evidence/testSupport/searches/allSearches.js';
-import { minimizeAsync } from '../../properties/evidence/testSupport/searches/minimizeAsync.js';
+} from '../../properties/evidence/searches/allSearches.js';
+import { minimizeAsync } from '../../properties/evidence/searches/minimizeAsync.js';
 import {
   GuidedCases,
   situationFeatures,
-} from '../../properties/evidence/testSupport/searches/raft/guidedCases.js';
+} from '../../properties/evidence/searches/raft/guidedCases.js';
 import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
 import type { Case } from '../../properties/search/campaign.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';

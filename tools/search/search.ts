@@ -15,11 +15,11 @@ import {
   allSearches,
   raftTransitions,
   selectWorkloads,
-} from '../../properties/evidence/testSupport/searches/allSearches.js';
+} from '../../properties/evidence/searches/allSearches.js';
 import {
   assertCampaignCovered,
   NotCovered,
-} from '../../properties/evidence/testSupport/searches/raft/coverage.js';
+} from '../../properties/evidence/searches/raft/coverage.js';
 import { missedSituations } from '../../properties/laws/requiredSituations.js';
 import { aimReport } from './aimReport.js';
 import { processorMs } from './processorTime.js';

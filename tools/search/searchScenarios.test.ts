@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { scenarios } from '../../properties/evidence/testSupport/labs/raft/scenarios.js';
+import { scenarios } from '../../properties/evidence/labs/raft/scenarios.js';
 import { ScenarioFailed } from '../../properties/protocols/labScenarios/lab/scenarioAssertions.js';
 import { searchScenarios } from './searchScenarios.js';
 

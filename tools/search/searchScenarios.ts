@@ -1,9 +1,9 @@
 /** `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. */
 import type { CampaignShard } from '../../cli/simulator/runBatchOptions.js';
-import { playScenario } from '../../properties/evidence/testSupport/labs/lab/runScenario.js';
-import { scenarios } from '../../properties/evidence/testSupport/labs/raft/scenarios.js';
-import { playShardScenario } from '../../properties/evidence/testSupport/labs/shards/shardScenario.js';
-import { shardScenarios } from '../../properties/evidence/testSupport/labs/shards/shardScenarios.js';
+import { playScenario } from '../../properties/evidence/labs/lab/runScenario.js';
+import { scenarios } from '../../properties/evidence/labs/raft/scenarios.js';
+import { playShardScenario } from '../../properties/evidence/labs/shards/shardScenario.js';
+import { shardScenarios } from '../../properties/evidence/labs/shards/shardScenarios.js';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
 

@@ -62,7 +62,7 @@ it('two commands share only the files that have slow tests or sample their cases
   expect(shared.filter((file) => !importsSampling.test(textOf(file)))).toEqual([]);
   const others = new Set([...quickFiles, ...allFiles]);
   expect(releaseFiles.filter((file) => others.has(file))).toEqual([]);
-  expect(releaseFiles).toContain('properties/evidence/testSupport/mutants/removal.all.test.ts');
+  expect(releaseFiles).toContain('properties/evidence/mutants/removal.all.test.ts');
   expect(allFiles).toContain('fixtures/folders.all.e2e.test.ts');
   expect(allFiles).toContain('cli/cluster/upgrade.all.e2e.test.ts');
 });
@@ -86,7 +86,7 @@ it.each([
   );
   writeFileSync(
     path.join(folder, 'mixed.test.js'),
-    `import { slow } from '${root}properties/evidence/testSupport/sampling.js';
+    `import { slow } from '${root}testSupport/sampling.js';
     const both = () => { it('is quick', () => {}); it('is slow', slow, () => {}); };
     both();
     describe('mixed', both);

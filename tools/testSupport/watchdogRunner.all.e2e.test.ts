@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TempWorkspace } from '../../cli/testSupport/commandRun.fixture.js';
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-const programsModule = JSON.stringify(pathOf('../../properties/evidence/testSupport/programs.ts'));
+const programsModule = JSON.stringify(pathOf('../../testSupport/programs.ts'));
 const never = 'new Promise(() => {})';
 const block = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)';
 

@@ -9,7 +9,7 @@ import type {
   ChartOutline,
   OutlineState,
   OutlineTransition,
-} from '../../services/operations/monitoring/machineOverview.js';
+} from '../../services/platform/operations/monitoring/machineOverview.js';
 import {
   type ChartLayout,
   isWithin,

@@ -1,5 +1,5 @@
 /** Builds the live view's headline: the cluster's availability, and how many servers may fail. */
-import type { LiveFrame } from '../../services/operations/monitoring/live/liveFrame.js';
+import type { LiveFrame } from '../../services/platform/operations/monitoring/live/liveFrame.js';
 
 export interface Headline {
   readonly tone: 'ok' | 'warn' | 'bad';

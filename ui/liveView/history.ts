@@ -1,6 +1,9 @@
 /** The live view's history of past frames: server roles, rates and latencies over time. */
-import { bucketBoundsMs } from '../../services/operations/monitoring/histogram.js';
-import type { LiveFrame, LiveGroup } from '../../services/operations/monitoring/live/liveFrame.js';
+import { bucketBoundsMs } from '../../services/platform/operations/monitoring/histogram.js';
+import type {
+  LiveFrame,
+  LiveGroup,
+} from '../../services/platform/operations/monitoring/live/liveFrame.js';
 
 export const historyMs = 300_000;
 /** The minimum interval over which rates and latencies are computed, in ms. */

@@ -1,5 +1,5 @@
 /** Converts an XState state value to the dotted paths that charts use. */
-import type { ActiveStates } from '../../services/operations/admin/actorAdmin.js';
+import type { ActiveStates } from '../../services/platform/operations/admin/actorAdmin.js';
 
 /** Returns the innermost active states: `{ paying: 'card' }` gives `paying.card`. */
 export function pathsOf(value: ActiveStates | undefined): readonly string[] {

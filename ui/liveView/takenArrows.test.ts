@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createActor, createMachine, enqueueActions, raise } from 'xstate';
 import { randomMachines } from '../../diagram/testSupport/randomCharts.fixture.js';
-import { slow } from '../../properties/evidence/testSupport/sampling.js';
-import type { HistoryEntry } from '../../services/operations/admin/actorAdmin.js';
+import type { HistoryEntry } from '../../services/platform/operations/admin/actorAdmin.js';
 import { outlineOf } from '../../services/replicated/reads/listing/describeMachines.js';
+import { slow } from '../../testSupport/sampling.js';
 import { pathsOf } from './statePaths.js';
 import { arrowsOfHistory, takenArrows } from './takenArrows.js';
 

@@ -9,8 +9,8 @@
  * Limit: where guards or computed events allow several routes, the arrows in doubt are left out.
  */
 import { matchesEvent } from '../../machines/xstate/stateNodes.js';
-import type { HistoryEntry } from '../../services/operations/admin/actorAdmin.js';
-import { type ChartOutline } from '../../services/operations/admin/chartOutline.js';
+import type { HistoryEntry } from '../../services/platform/operations/admin/actorAdmin.js';
+import { type ChartOutline } from '../../services/platform/operations/admin/chartOutline.js';
 import { isWithin, type TakenArrow } from '../components/chartLayout.js';
 import { labelOf } from './columnLayout.js';
 import { pathsOf } from './statePaths.js';

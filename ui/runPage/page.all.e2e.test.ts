@@ -5,8 +5,8 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../properties/evidence/testSupport/programs.js';
+import { hangTimeoutMs } from '../../testSupport/eventually.js';
+import { needs } from '../../testSupport/programs.js';
 import {
   axeFindings,
   chromiumProgram,

@@ -1,5 +1,5 @@
 /** The view models of runs of a user's code: a protocol of statecharts, or a Raft. */
-import type { ChartOutline } from '../../services/operations/admin/chartOutline.js';
+import type { ChartOutline } from '../../services/platform/operations/admin/chartOutline.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import { type Arrow, type PageEvent, type PageRun, pageRun } from './runViewModel.js';
 

@@ -5,7 +5,7 @@
 
 import type { ServerId } from '../../machines/state/entry.js';
 import type { OutcomeType } from '../../machines/state/outcome.js';
-import type { ChartOutline } from '../../services/operations/admin/chartOutline.js';
+import type { ChartOutline } from '../../services/platform/operations/admin/chartOutline.js';
 import type { Futures } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import type { StateChange } from '../../sim/analysis/stateChanges.js';

@@ -11,8 +11,8 @@ import {
   type Request,
 } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
-import { hangTimeoutMs } from '../../properties/evidence/testSupport/eventually.js';
-import { type Program } from '../../properties/evidence/testSupport/programs.js';
+import { hangTimeoutMs } from '../../testSupport/eventually.js';
+import { type Program } from '../../testSupport/programs.js';
 
 /** The headless shell is Chromium without its user interface, and takes less processor time. */
 export const chromiumPath =

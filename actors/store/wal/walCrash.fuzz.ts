@@ -7,10 +7,10 @@
 import * as fc from 'fast-check';
 import type { Entry } from '../../../machines/state/entry.js';
 import type { LogBase } from '../../../machines/state/log.js';
-import type { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { differenceOf } from '../../../properties/evidence/testSupport/runs/nodeDifference.js';
-import { Violated } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
+import type { Dice } from '../../../testSupport/runs/dice.js';
+import { differenceOf } from '../../../testSupport/runs/nodeDifference.js';
+import { Violated } from '../../../testSupport/runs/programChecks.js';
 import { CountingDisk, damaged } from '../../testSupport/logFiles.fixture.js';
 import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { LogStore, Recovered, Write } from '../logStore.js';

@@ -3,9 +3,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/state/entry.js';
 import type { LogBase } from '../../../machines/state/log.js';
-import { sampleOf } from '../../../properties/evidence/testSupport/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { KeepSector } from '../../../sim/disks/diskPolicies.js';
+import { sampleOf } from '../../../testSupport/sampling.js';
 import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { LogStore, Recovered } from '../logStore.js';
 import type { WalLimits } from './walLimits.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import {
   identity,
   nonZeroBytes,

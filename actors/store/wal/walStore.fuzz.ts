@@ -4,20 +4,20 @@
  */
 
 import type { LogBase } from '../../../machines/state/log.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import type { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
 import {
   codeOrResult,
   holds,
   same,
-} from '../../../properties/evidence/testSupport/searches/components/checks.js';
+} from '../../../properties/evidence/searches/components/checks.js';
 import {
   drawBytes,
   errorWith,
   ignore,
   takeAny,
   takeSteps,
-} from '../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../properties/evidence/searches/components/draws.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import type { Dice } from '../../../testSupport/runs/dice.js';
 import { CountingDisk, damaged } from '../../testSupport/logFiles.fixture.js';
 import { entry, identity } from '../../testSupport/walHistory.fixture.js';
 import type { Done } from '../disk.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { logStoreContract } from '../../../testing/contracts/logStoreContract.js';
+import { slow } from '../../../testSupport/sampling.js';
 import {
   firstSegment,
   secondSegment,

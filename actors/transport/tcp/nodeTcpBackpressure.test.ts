@@ -4,9 +4,9 @@ import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { VirtualSockets } from '../../../properties/evidence/testSupport/virtualNode/nodeVirtualSockets.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { VirtualSockets } from '../../../testSupport/virtualNode/nodeVirtualSockets.js';
 import { frameBytesMax, frameHeaderBytes } from '../../wire/frame.js';
 import { BufferRetainer } from '../bufferRetention.js';
 import {

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import {
   eventually,
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { encodeReport } from '../../membersFormat.js';
 import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';

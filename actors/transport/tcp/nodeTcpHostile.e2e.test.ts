@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import {
   awaitConnection,
   eventually,
@@ -7,6 +6,7 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { slow } from '../../../testSupport/sampling.js';
 import {
   connectedPair,
   expectClosedAndPairHealthy,

@@ -1,12 +1,12 @@
 import dns, { type LookupAddress } from 'node:dns';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import {
   awaitConnection,
   closeTransport,
   openPair,
   openTransport,
 } from '../../../testing/contracts/transportPair.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { loopback, noticesOf, pairOf, reasonsOf } from '../../testSupport/nodeTcpPair.fixture.js';
 
 type LookupCallback = (error: Error | null, addresses?: LookupAddress[]) => void;

@@ -2,8 +2,8 @@
 import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { awaitConnection, openTransport } from '../../../testing/contracts/transportPair.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import {
   closeRawServer,
   loopback,

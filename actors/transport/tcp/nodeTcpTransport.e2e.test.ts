@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { transportContract } from '../../../testing/contracts/transportContract.js';
 import {
   awaitConnection,
@@ -10,6 +9,7 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import {
   closeRawServer,

@@ -7,15 +7,11 @@ import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { proposal } from '../../../machines/state/entry.js';
 import type { AppendEntriesRequest } from '../../../machines/state/messages.js';
-import {
-  appendEntries,
-  installSnapshot,
-  requestVote,
-} from '../../../properties/evidence/testSupport/charts/script.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { VirtualSockets } from '../../../properties/evidence/testSupport/virtualNode/nodeVirtualSockets.js';
 import { collect } from '../../../testing/contracts/transportPair.js';
+import { appendEntries, installSnapshot, requestVote } from '../../../testSupport/charts/script.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { VirtualSockets } from '../../../testSupport/virtualNode/nodeVirtualSockets.js';
 import { SessionClient } from '../../client/sessionClient.js';
 import { encodeReport } from '../../membersFormat.js';
 import { certifiedIdentity } from '../../testSupport/handshakeSide.fixture.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { type BigKey, bigValue, verifyBigKeys } from './killCases.js';
 
 /** Writes 2 and 3 were acknowledged; the outcomes of 1 and 4 are unknown. */

@@ -2,8 +2,8 @@
 import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { pushAll } from '../../../machines/basics/arrays.js';
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
-import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
+import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
+import { rangeContaining } from '../../../services/platform/sharding/shardable/shardRanges.js';
 import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';

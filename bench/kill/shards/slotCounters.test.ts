@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keySlot } from '../../../services/host/protocol/keySlot.js';
+import { keySlot } from '../../../services/platform/redis/protocol/keySlot.js';
 import { counterKeys, SlotCounters } from './slotCounters.js';
 
 const zeros = counterKeys.map(() => 0);

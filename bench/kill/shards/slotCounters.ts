@@ -4,7 +4,7 @@
  * count.
  */
 import { sleep } from '../../../cli/polling.js';
-import { keySlot, slotCount } from '../../../services/host/protocol/keySlot.js';
+import { keySlot, slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import { draw } from '../../../sim/random.js';
 import { outcomeTypeOf } from '../appending/appender.js';
 import type { KillOptions } from '../killOptions.js';

@@ -1,6 +1,6 @@
 /** The upgrade and the faults that both applications undergo. */
 import { sleep } from '../../../cli/polling.js';
-import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
+import { rangeContaining } from '../../../services/platform/sharding/shardable/shardRanges.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { previousRelease } from '../../harness/release.js';
 import { fetchShardsReport } from '../../shards/shardedCluster.js';

@@ -5,7 +5,7 @@ import { assertNoError, sendAdminCommand } from '../../../cli/cluster/client/red
 import { fetchReport } from '../../../cli/cluster/client/serverReports.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { poll } from '../../../cli/polling.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { identityArgs } from '../../harness/clusterLayout.js';
 import {
   ProcessCluster,

@@ -1,7 +1,7 @@
 /** `raftchart snapshot`: makes servers take a snapshot, and waits for each to finish. */
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { poll } from '../../polling.js';
 import { type ClusterView, fetchClusterView, respondingGroup } from '../client/clusterView.js';

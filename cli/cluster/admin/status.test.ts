@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { ConnectionError, replyError } from '../client/redisClient.js';
 import { leaderReport, type ReportResult } from '../client/serverReports.js';
 import { statusDocument, statusTable, versionLines } from './status.js';

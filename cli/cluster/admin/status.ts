@@ -3,7 +3,7 @@
 import process from 'node:process';
 import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { repeatUntilAborted } from '../../polling.js';
 import type { JsonOption } from '../../terminal/printResult.js';
 import { LinesInPlace } from '../../terminal/redrawLines.js';

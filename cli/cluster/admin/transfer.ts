@@ -1,6 +1,6 @@
 /** `raftchart transfer`: requests a leadership transfer, and waits until another server leads. */
 import type { ServerId } from '../../../machines/state/entry.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { poll } from '../../polling.js';
 import {

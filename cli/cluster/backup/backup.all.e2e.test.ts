@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../../testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { mainPath } from '../../testSupport/commandRun.fixture.js';
 import {

@@ -3,11 +3,11 @@
 import { createHash } from 'node:crypto';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import { verifyBackup } from '../../../services/operations/backup/backup.js';
+import { verifyBackup } from '../../../services/platform/operations/backup/backup.js';
 import {
   BackupDecoder,
   type BackupHeader,
-} from '../../../services/operations/backup/backupFormat.js';
+} from '../../../services/platform/operations/backup/backupFormat.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { countText } from '../../terminal/formatCount.js';
 import { errorCodeOf } from '../client/errorCodes.js';

@@ -1,6 +1,6 @@
 /** Defines the commands `backup`, `restore`, `import` and `export`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { firstGroup } from '../../../services/sharding/admin/groupName.js';
+import { firstGroup } from '../../../services/platform/sharding/admin/groupName.js';
 import type { Actions } from '../../actions.js';
 import { groupValue, serversValue } from '../../optionValues.js';
 import {

@@ -5,8 +5,8 @@ import process from 'node:process';
 import type { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 import { createAuthority } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { needs } from '../../../testSupport/programs.js';
 import { freePorts } from '../../freePorts.js';
 import { mainPath, type TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import {

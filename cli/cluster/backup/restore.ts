@@ -11,12 +11,15 @@ import { pipeline } from 'node:stream/promises';
 import { systemRandom } from '../../../actors/basics/random.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { identityName } from '../../../actors/store/wal/walIdentity.js';
-import { groupFolder } from '../../../services/host/nodeDataFolder.js';
-import { inspectBackup, writeRestored } from '../../../services/operations/backup/backup.js';
-import type { BackupHeader } from '../../../services/operations/backup/backupFormat.js';
-import { syncFolder } from '../../../services/operations/backup/nodeBackupFile.js';
+import { groupFolder } from '../../../services/platform/host/nodeDataFolder.js';
+import {
+  inspectBackup,
+  writeRestored,
+} from '../../../services/platform/operations/backup/backup.js';
+import type { BackupHeader } from '../../../services/platform/operations/backup/backupFormat.js';
+import { syncFolder } from '../../../services/platform/operations/backup/nodeBackupFile.js';
+import { groupName, groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
 import { writeMachinesMarker } from '../../../services/replicated/server/nodeMachinesFolder.js';
-import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { groupAddresses } from '../client/groupPorts.js';
 import type { InitOptions } from '../serve/init.js';

@@ -1,7 +1,7 @@
 /** Names the temporary keys of an import, each of which must be in the slot of another key. */
 import { Buffer } from 'node:buffer';
 import { randomBytes } from 'node:crypto';
-import { crc16, keySlot, slotCount } from '../../../services/host/protocol/keySlot.js';
+import { crc16, keySlot, slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 
 const slotNameLength = 4;
 /** A longer key is not repeated in its staging key, because RENAME must hold both names. */

@@ -4,7 +4,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
-import { writeAtomically } from '../../../services/operations/backup/nodeBackupFile.js';
+import { writeAtomically } from '../../../services/platform/operations/backup/nodeBackupFile.js';
 import { badInput, CliError, throwAsCliError } from '../../cliError.js';
 
 /** Whether `file` is a pipe or a device, which can be read or written only once. */

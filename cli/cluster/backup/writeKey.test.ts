@@ -1,7 +1,7 @@
 /** Writes keys to a store, through a sink that fails at any command. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { keySlot } from '../../../services/host/protocol/keySlot.js';
 import { TestStore } from '../../../services/kv/testSupport/testStore.fixture.js';
+import { keySlot } from '../../../services/platform/redis/protocol/keySlot.js';
 import { KeySkipped, type Pages } from './readCollection.js';
 import { stagingKeyOf } from './stagingKey.js';
 import { type KeySink, stagingLifetimeMs, WriteUncertain, writeKey } from './writeKey.js';

@@ -10,10 +10,10 @@ import {
   parseAddress,
 } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
-import { isUsableFrom } from '../../../services/sharding/admin/adminClient.js';
-import type { GroupDirectory } from '../../../services/sharding/admin/groupDirectory.js';
-import { groupNumber } from '../../../services/sharding/admin/groupName.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
+import { isUsableFrom } from '../../../services/platform/sharding/admin/adminClient.js';
+import type { GroupDirectory } from '../../../services/platform/sharding/admin/groupDirectory.js';
+import { groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
 import { CliError } from '../../cliError.js';
 import { defaultReplyTimeoutMs, type RedisAccess, sendAdminCommand } from './redisClient.js';
 import { jsonOf } from './resp.js';

@@ -1,7 +1,7 @@
 /** Derives the Raft ports of additional groups from the port of the first group. */
 import { type Address, addressText, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import { groupPort, groupPortOffset } from '../../../services/sharding/admin/groupName.js';
+import { groupPort, groupPortOffset } from '../../../services/platform/sharding/admin/groupName.js';
 import { CliError } from '../../cliError.js';
 
 export { groupPort, groupPortOffset };

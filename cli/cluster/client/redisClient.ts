@@ -6,7 +6,7 @@ import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
 import { lookup } from '../../../actors/transport/tcp/nodeHostResolver.js';
 import { parseTls, readTlsFiles } from '../../../actors/transport/tcp/nodeTlsFiles.js';
-import { unknownOutcomePrefix } from '../../../services/host/protocol/errors.js';
+import { unknownOutcomePrefix } from '../../../services/platform/redis/protocol/errors.js';
 import { CliError } from '../../cliError.js';
 import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
 

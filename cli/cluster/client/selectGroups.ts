@@ -1,6 +1,6 @@
 /** Selects the groups to which a membership command applies, and finds their servers. */
 import type { MembersChange } from '../../../actors/membersFormat.js';
-import { groupNumber } from '../../../services/sharding/admin/groupName.js';
+import { groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
 import { CliError } from '../../cliError.js';
 import {
   addressesOfGroup,

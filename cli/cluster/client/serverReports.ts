@@ -2,7 +2,7 @@
 
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { errorCodeOf } from './errorCodes.js';
 import { assertNoError, type RedisAccess, sendAdminCommand } from './redisClient.js';

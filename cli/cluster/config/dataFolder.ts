@@ -4,7 +4,7 @@ import {
   type FolderContent,
   inspectFolder,
   inspectGroups,
-} from '../../../services/host/nodeDataFolder.js';
+} from '../../../services/platform/host/nodeDataFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 
 interface FolderOwner {

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { LiveViewOptions } from '../../../services/operations/monitoring/live/nodeLiveRoutes.js';
+import type { LiveViewOptions } from '../../../services/platform/operations/monitoring/live/nodeLiveRoutes.js';
 import { addressesValue } from '../../optionValues.js';
 
 export interface LiveViewFlags {

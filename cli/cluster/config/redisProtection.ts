@@ -1,11 +1,11 @@
 /** Converts the command-line options that secure the Redis port into server options. */
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import { assertNoOpenPort } from '../../../services/host/openPorts.js';
-import { loadRedisUsers } from '../../../services/host/redis/checkRedisAuth.js';
-import { aclFile } from '../../../services/host/redis/nodeAclFile.js';
-import { sha256 } from '../../../services/host/redis/nodeRedisServer.js';
-import { loadRedisTls } from '../../../services/host/redis/nodeRedisTls.js';
-import type { KvServerOptions } from '../../../services/host/serverOptions.js';
+import { assertNoOpenPort } from '../../../services/platform/host/openPorts.js';
+import type { KvServerOptions } from '../../../services/platform/host/serverOptions.js';
+import { loadRedisUsers } from '../../../services/platform/redis/checkRedisAuth.js';
+import { aclFile } from '../../../services/platform/redis/nodeAclFile.js';
+import { sha256 } from '../../../services/platform/redis/nodeRedisServer.js';
+import { loadRedisTls } from '../../../services/platform/redis/nodeRedisTls.js';
 import { CliError } from '../../cliError.js';
 import type { RedisProtectionOptions } from '../client/redisOptions.js';
 import type { LiveViewFlags } from './liveViewOptions.js';

@@ -17,14 +17,14 @@ import {
   tcpClientPort,
 } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import { groupFolder } from '../../../services/host/nodeDataFolder.js';
-import { slotCodec } from '../../../services/host/protocol/slotCodec.js';
-import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
+import { groupFolder } from '../../../services/platform/host/nodeDataFolder.js';
+import { slotCodec } from '../../../services/platform/redis/protocol/slotCodec.js';
+import { groupName, groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
 import {
   isNewerPlan,
   type ShardConfiguration,
-} from '../../../services/sharding/shards/shardConfiguration.js';
-import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
+} from '../../../services/platform/sharding/shards/shardConfiguration.js';
+import type { ShardStatus } from '../../../services/platform/sharding/shards/shardStatus.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { groupAddress, groupAddresses } from '../client/groupPorts.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../config/securityOptions.js';

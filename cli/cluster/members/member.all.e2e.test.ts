@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MembersChange } from '../../../actors/membersFormat.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { addressesValue } from '../../optionValues.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';

@@ -9,7 +9,7 @@ import type { FollowerStatus } from '../../../actors/observing/status.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import type { KvReport } from '../../../services/host/group/serverReport.js';
+import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { errorCodeOf } from '../client/errorCodes.js';
 import { assertNoError, sendRedisCommands } from '../client/redisClient.js';

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { foundKvServer, groupFolder } from '../../../services/host/nodeDataFolder.js';
+import { foundKvServer, groupFolder } from '../../../services/platform/host/nodeDataFolder.js';
 import { CliError } from '../../cliError.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { type RecoverOptions, recover } from './recover.js';

@@ -2,7 +2,7 @@ import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { foundKvServer, groupFolder } from '../../../services/host/nodeDataFolder.js';
+import { foundKvServer, groupFolder } from '../../../services/platform/host/nodeDataFolder.js';
 import { testWorkspace } from '../../testSupport/processes.fixture.js';
 import { recover } from './recover.js';
 

@@ -2,7 +2,7 @@
 import { ReplyError } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { ioredisClient, singleConnection } from '../../../bench/harness/ioredisClient.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import {
   outputOf,
   Processes,

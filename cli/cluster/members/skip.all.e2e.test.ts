@@ -4,7 +4,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { type CommandRun, mainPath } from '../../testSupport/commandRun.fixture.js';
 import {

@@ -1,6 +1,6 @@
 /** Ensures that every exit of `serve` logs its reason, and that no failure exits with 0. */
 import process from 'node:process';
-import type { LogLevel } from '../../../services/operations/monitoring/logger.js';
+import type { LogLevel } from '../../../services/platform/operations/monitoring/logger.js';
 
 export class ExitReporter {
   readonly #log: (level: LogLevel, message: string) => void;

@@ -2,8 +2,8 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Address } from '../../../actors/transport/address.js';
-import { HttpListener } from '../../../services/operations/http/nodeHttpListener.js';
-import type { MonitoringHandler } from '../../../services/operations/monitoring/nodeMonitoringHandler.js';
+import { HttpListener } from '../../../services/platform/operations/http/nodeHttpListener.js';
+import type { MonitoringHandler } from '../../../services/platform/operations/monitoring/nodeMonitoringHandler.js';
 import { throwAsCliError } from '../../cliError.js';
 
 /** Maximum number of HTTP connections, so that clients cannot use up the file descriptors. */

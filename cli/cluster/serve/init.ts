@@ -7,8 +7,8 @@ import {
   foundKvServer,
   groupFolder,
   type KvFounding,
-} from '../../../services/host/nodeDataFolder.js';
-import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
+} from '../../../services/platform/host/nodeDataFolder.js';
+import { groupName, groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { assertNoPortCollisions, groupAddresses } from '../client/groupPorts.js';
 import { readFolderContent } from '../config/dataFolder.js';

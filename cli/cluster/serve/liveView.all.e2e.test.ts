@@ -4,8 +4,8 @@ import process from 'node:process';
 import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { needs } from '../../../testSupport/programs.js';
 import {
   axeFindings,
   chromiumProgram,

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { createWebClient } from '../../../services/replicated/web/webClient.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { outputOf, Processes, redisClient } from '../../testSupport/processes.fixture.js';
 import { projectWith } from '../../testSupport/project.fixture.js';

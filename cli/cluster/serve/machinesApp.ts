@@ -1,10 +1,10 @@
 /** What `raftchart serve --machines` adds to `serve`: the module, its process, and its web port. */
 
 import type { Address } from '../../../actors/transport/address.js';
-import type { KvServer } from '../../../services/host/hostProcess.js';
-import type { KvServerOptions } from '../../../services/host/serverOptions.js';
-import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
-import { HttpListener } from '../../../services/operations/http/nodeHttpListener.js';
+import type { KvServer } from '../../../services/platform/host/hostProcess.js';
+import type { KvServerOptions } from '../../../services/platform/host/serverOptions.js';
+import type { ActorAdmin } from '../../../services/platform/operations/admin/actorAdmin.js';
+import { HttpListener } from '../../../services/platform/operations/http/nodeHttpListener.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import { logStrayRejections } from '../../../services/replicated/sandbox/nodeActivityScope.js';
 import { MachineProcess } from '../../../services/replicated/server/machineProcess.js';

@@ -8,18 +8,21 @@ import { addressText } from '../../../actors/transport/address.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import type { Settings } from '../../../machines/state/settings.js';
-import type { KvServer } from '../../../services/host/hostProcess.js';
-import { hasMachinesMarker } from '../../../services/host/nodeDataFolder.js';
-import { disablePretenuring } from '../../../services/host/nodeProcessFlags.js';
+import type { KvServer } from '../../../services/platform/host/hostProcess.js';
+import { hasMachinesMarker } from '../../../services/platform/host/nodeDataFolder.js';
+import { disablePretenuring } from '../../../services/platform/host/nodeProcessFlags.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
   removedGroupText,
-} from '../../../services/host/nodeRemovedGroups.js';
-import type { KvGroupOptions } from '../../../services/host/serverOptions.js';
-import type { LogLevel, LogRecord } from '../../../services/operations/monitoring/logger.js';
-import { sourceOf } from '../../../services/operations/monitoring/source.js';
-import { firstGroup } from '../../../services/sharding/admin/groupName.js';
+} from '../../../services/platform/host/nodeRemovedGroups.js';
+import type { KvGroupOptions } from '../../../services/platform/host/serverOptions.js';
+import type {
+  LogLevel,
+  LogRecord,
+} from '../../../services/platform/operations/monitoring/logger.js';
+import { sourceOf } from '../../../services/platform/operations/monitoring/source.js';
+import { firstGroup } from '../../../services/platform/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import type { AnnouncedAddress } from '../../optionValues.js';
 import { groupAddress, groupAddresses } from '../client/groupPorts.js';
@@ -237,7 +240,7 @@ async function serveFolder(
   const server = createServer(groups);
   if (http !== undefined) {
     const monitoring = await import(
-      '../../../services/operations/monitoring/nodeMonitoringHandler.js'
+      '../../../services/platform/operations/monitoring/nodeMonitoringHandler.js'
     );
     const liveView = { ...liveViewOptionsOf(options.http!, options), actors: app?.admin };
     http.handler = monitoring.createMonitoringHandler(server, { liveView });

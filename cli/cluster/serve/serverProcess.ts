@@ -2,8 +2,8 @@
 import process from 'node:process';
 import type { Status } from '../../../actors/observing/status.js';
 import { addressText } from '../../../actors/transport/address.js';
-import { nodeOptions } from '../../../services/host/nodeProcessFlags.js';
-import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
+import { nodeOptions } from '../../../services/platform/host/nodeProcessFlags.js';
+import type { LogRecord } from '../../../services/platform/operations/monitoring/logger.js';
 import { compiledMainPath, ManagedProcess } from '../../managedProcess.js';
 import { type RedisProtectionOptions, redisProtectionArguments } from '../client/redisOptions.js';
 import { type LiveViewFlags, liveViewArguments } from '../config/liveViewOptions.js';

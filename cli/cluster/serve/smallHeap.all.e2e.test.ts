@@ -1,11 +1,11 @@
 /** Servers of machines whose heap is smaller than their data. */
 import { expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { connect } from '../../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,
   stoppedLater,
 } from '../../../services/replicated/server/testSupport/localServer.fixture.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { machineCluster } from '../../testSupport/machineCluster.fixture.js';
 import { projectWith } from '../../testSupport/project.fixture.js';
 

@@ -6,13 +6,13 @@ import process from 'node:process';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import { StateChangeTracker } from '../../../services/operations/monitoring/eventLogging.js';
+import { StateChangeTracker } from '../../../services/platform/operations/monitoring/eventLogging.js';
 import type {
   LogFormat,
   LogLevel,
   LogRecord,
-} from '../../../services/operations/monitoring/logger.js';
-import { nodeLogger } from '../../../services/operations/monitoring/nodeLogging.js';
+} from '../../../services/platform/operations/monitoring/logger.js';
+import { nodeLogger } from '../../../services/platform/operations/monitoring/nodeLogging.js';
 import { noteStopSignal } from '../../terminal/moduleHandlers.js';
 import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 

@@ -1,6 +1,6 @@
 /** The IPC messages between `raftchart start` and its server processes. */
 import type { Status } from '../../../actors/observing/status.js';
-import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
+import type { LogRecord } from '../../../services/platform/operations/monitoring/logger.js';
 
 /** A process's status in each group that it hosts, by group name. */
 export type GroupStatuses = Readonly<Record<string, Status>>;

@@ -2,8 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { clusterClientsContract } from '../../../services/kv/testSupport/clusterClients.contract.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';

@@ -2,7 +2,7 @@
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fetchStatus, type ServerStatus } from '../../../bench/harness/clusterPolling.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';
 import { outputOf, Processes } from '../../testSupport/processes.fixture.js';

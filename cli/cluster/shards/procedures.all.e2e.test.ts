@@ -1,9 +1,9 @@
 /** Tests the procedures on groups in separate processes, some of which are killed meanwhile. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
-import type { ShardsReport } from '../../../services/sharding/admin/shardsReport.js';
+import type { MovesPreview } from '../../../services/platform/sharding/admin/movePreview.js';
+import type { ShardsReport } from '../../../services/platform/sharding/admin/shardsReport.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';

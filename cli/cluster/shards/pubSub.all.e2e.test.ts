@@ -1,8 +1,8 @@
 /** Pub/sub and writes between real processes that host different groups. */
 import { expect, it, onTestFinished } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/evidence/testSupport/eventually.js';
-import { keySlot } from '../../../services/host/protocol/keySlot.js';
-import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
+import { keySlot } from '../../../services/platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../../services/platform/redis/protocol/latin1.js';
+import { eventually, shortSleep } from '../../../testSupport/eventually.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';
 import { testWorkspace } from '../../testSupport/processes.fixture.js';
 import { ServeCluster } from '../../testSupport/serveCluster.fixture.js';

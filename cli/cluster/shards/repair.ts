@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { AdminClient } from '../../../services/sharding/admin/adminClient.js';
-import type { RepairRequest } from '../../../services/sharding/admin/repairRequests.js';
-import type { CheckReport } from '../../../services/sharding/admin/shardsCheck.js';
+import type { AdminClient } from '../../../services/platform/sharding/admin/adminClient.js';
+import type { RepairRequest } from '../../../services/platform/sharding/admin/repairRequests.js';
+import type { CheckReport } from '../../../services/platform/sharding/admin/shardsCheck.js';
 import { CliError } from '../../cliError.js';
 import { type JsonOption, printResult } from '../../terminal/printResult.js';
 import { unknownOutcomeExitCode } from '../client/redisClient.js';

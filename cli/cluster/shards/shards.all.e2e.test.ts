@@ -1,8 +1,8 @@
 /** Tests the `shards` commands and their errors on three processes with three groups. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import type { ShardsReport } from '../../../services/sharding/admin/shardsReport.js';
+import type { ShardsReport } from '../../../services/platform/sharding/admin/shardsReport.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';

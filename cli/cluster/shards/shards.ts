@@ -5,23 +5,23 @@
 
 import { systemClock } from '../../../actors/time/clock.js';
 import { addressText, parseAddress } from '../../../actors/transport/address.js';
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
+import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import {
   AdminClient,
   type AdminReply,
   type SendAdminCommand,
-} from '../../../services/sharding/admin/adminClient.js';
-import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
-import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
+} from '../../../services/platform/sharding/admin/adminClient.js';
+import type { MovesPreview } from '../../../services/platform/sharding/admin/movePreview.js';
+import type { PlanRequest } from '../../../services/platform/sharding/admin/planRequests.js';
 import {
   type ProcedureOutcome,
   ShardsProcedure,
-} from '../../../services/sharding/admin/shardsProcedure.js';
-import { itemsOf } from '../../../services/sharding/admin/shardsProgress.js';
+} from '../../../services/platform/sharding/admin/shardsProcedure.js';
+import { itemsOf } from '../../../services/platform/sharding/admin/shardsProgress.js';
 import {
   type ShardsReport,
   unsettledSlots,
-} from '../../../services/sharding/admin/shardsReport.js';
+} from '../../../services/platform/sharding/admin/shardsReport.js';
 import { CliError } from '../../cliError.js';
 import { type JsonOption, printResult } from '../../terminal/printResult.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';

@@ -1,8 +1,8 @@
 /** Defines the subcommands of `raftchart shards` and their help. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { addressText } from '../../../actors/transport/address.js';
-import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
-import type { ShardGroups } from '../../../services/sharding/shards/shardConfiguration.js';
+import type { Shards } from '../../../services/platform/sharding/shardable/shardRanges.js';
+import type { ShardGroups } from '../../../services/platform/sharding/shards/shardConfiguration.js';
 import type { Actions } from '../../actions.js';
 import { addressesValue, groupValue, memorySizeValue } from '../../optionValues.js';
 import type { RepairOptions } from './repair.js';

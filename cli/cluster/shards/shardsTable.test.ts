@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ShardGroupReport } from '../../../services/sharding/admin/shardsReport.js';
+import type { ShardGroupReport } from '../../../services/platform/sharding/admin/shardsReport.js';
 import { progressText, shardsTable } from './shardsTable.js';
 
 const group = (name: string, overrides: Partial<ShardGroupReport> = {}): ShardGroupReport => ({

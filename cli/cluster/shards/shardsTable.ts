@@ -1,14 +1,17 @@
 /** Formats the assignment of slots to groups, and the progress of moves. */
-import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
-import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
-import { areSlotsMoving, itemsOf } from '../../../services/sharding/admin/shardsProgress.js';
+import type { MovesPreview } from '../../../services/platform/sharding/admin/movePreview.js';
+import type { PlanRequest } from '../../../services/platform/sharding/admin/planRequests.js';
+import {
+  areSlotsMoving,
+  itemsOf,
+} from '../../../services/platform/sharding/admin/shardsProgress.js';
 import {
   isPlanned,
   type ShardGroupReport,
   type ShardsReport,
   unsettledSlots,
-} from '../../../services/sharding/admin/shardsReport.js';
-import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
+} from '../../../services/platform/sharding/admin/shardsReport.js';
+import type { Shards } from '../../../services/platform/sharding/shardable/shardRanges.js';
 import { countText } from '../../terminal/formatCount.js';
 import { leftColumn, rightColumn, textTable } from '../../terminal/textTable.js';
 

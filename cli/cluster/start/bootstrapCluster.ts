@@ -8,7 +8,7 @@ import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { identityName } from '../../../actors/store/wal/walIdentity.js';
-import { foundKvServer } from '../../../services/host/nodeDataFolder.js';
+import { foundKvServer } from '../../../services/platform/host/nodeDataFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { assertFolderOwner, readFolderContent } from '../config/dataFolder.js';
 import {

@@ -1,12 +1,12 @@
 /** The output of `raftchart start`: the display of the cluster, and the logs of its servers. */
 import process from 'node:process';
-import { StateChangeTracker } from '../../../services/operations/monitoring/eventLogging.js';
+import { StateChangeTracker } from '../../../services/platform/operations/monitoring/eventLogging.js';
 import type {
   Logger,
   LogLevel,
   LogRecord,
-} from '../../../services/operations/monitoring/logger.js';
-import { nodeLogger } from '../../../services/operations/monitoring/nodeLogging.js';
+} from '../../../services/platform/operations/monitoring/logger.js';
+import { nodeLogger } from '../../../services/platform/operations/monitoring/nodeLogging.js';
 import type { ClusterPlan } from '../config/localClusterLayout.js';
 import type { LogFlags } from '../serve/supervisor.js';
 import type { ServerRow } from './clusterTable.js';

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually, hangTimeoutMs } from '../../../testSupport/eventually.js';
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';

@@ -18,8 +18,8 @@ import {
   parseAddress,
 } from '../../../actors/transport/address.js';
 import type { Configuration, Member } from '../../../machines/state/configuration.js';
-import { dataBytesMax } from '../../../services/host/nodeMemoryLimit.js';
-import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
+import { dataBytesMax } from '../../../services/platform/host/nodeMemoryLimit.js';
+import type { LogRecord } from '../../../services/platform/operations/monitoring/logger.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { probePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';

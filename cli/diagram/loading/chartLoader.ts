@@ -10,7 +10,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
 import type { Duplex } from 'node:stream';
-import { inheritedFlags } from '../../../services/loading/nodeInheritedFlags.js';
+import { inheritedFlags } from '../../../services/platform/loading/nodeInheritedFlags.js';
 import {
   channelFd,
   type LoadedFile,

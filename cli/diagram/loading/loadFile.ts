@@ -10,20 +10,20 @@ import {
   importMachines,
   isMachine,
   type SearchOptions,
-} from '../../../services/loading/charts/nodeFindMachines.js';
-import { messageOf } from '../../../services/loading/charts/nodeModuleRunner.js';
-import { isRestricted } from '../../../services/loading/charts/nodeRestriction.js';
+} from '../../../diagram/loading/nodeFindMachines.js';
+import { messageOf } from '../../../diagram/loading/nodeModuleRunner.js';
+import { isRestricted } from '../../../diagram/loading/nodeRestriction.js';
 import {
   computedValueOf,
   forgetUnknownNames,
   isUnknown,
   withoutMarks,
-} from '../../../services/loading/charts/placeholder.js';
+} from '../../../diagram/loading/placeholder.js';
 import {
   locationIn,
   originalOf,
   repeatedKeysOf,
-} from '../../../services/loading/charts/sourceLocations.js';
+} from '../../../diagram/loading/sourceLocations.js';
 import type { LoadedFile, LoadedMachine, LoadRequest } from './loadingProtocol.js';
 
 /** Throws if the file cannot be read or compiled. */

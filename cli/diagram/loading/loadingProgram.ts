@@ -5,10 +5,10 @@ import { Socket } from 'node:net';
 import path from 'node:path';
 import process from 'node:process';
 import { setImmediate as nextTick } from 'node:timers/promises';
-import { messageOf } from '../../../services/loading/charts/nodeModuleRunner.js';
-import { restrictProcess } from '../../../services/loading/charts/nodeRestriction.js';
-import { decodeSource, readSource } from '../../../services/loading/charts/nodeSourceFiles.js';
-import { unknownIn } from '../../../services/loading/charts/placeholder.js';
+import { messageOf } from '../../../diagram/loading/nodeModuleRunner.js';
+import { restrictProcess } from '../../../diagram/loading/nodeRestriction.js';
+import { decodeSource, readSource } from '../../../diagram/loading/nodeSourceFiles.js';
+import { unknownIn } from '../../../diagram/loading/placeholder.js';
 import { loadFile } from './loadFile.js';
 import {
   channelFd,

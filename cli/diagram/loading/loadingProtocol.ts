@@ -8,11 +8,8 @@ import type { Duplex } from 'node:stream';
 import { deserialize, serialize } from 'node:v8';
 import type { Chart } from '../../../diagram/chart.js';
 import type { Finding } from '../../../diagram/lint/lintContext.js';
-import type {
-  FoundMachine,
-  FoundMachines,
-} from '../../../services/loading/charts/nodeFindMachines.js';
-import type { SourceLocation } from '../../../services/loading/charts/sourceLocations.js';
+import type { FoundMachine, FoundMachines } from '../../../diagram/loading/nodeFindMachines.js';
+import type { SourceLocation } from '../../../diagram/loading/sourceLocations.js';
 
 export const channelFd = 3;
 export const sideEffectsFlag = '--allow-side-effects';

@@ -7,7 +7,7 @@ import {
   noBytes,
   refused,
   threw,
-} from '../../../properties/evidence/testSupport/harnesses/clientHarness.js';
+} from '../../../testSupport/harnesses/clientHarness.js';
 import { overloadRefusal } from '../../state/outcome.js';
 import { openRequestId } from '../clientRequests.js';
 

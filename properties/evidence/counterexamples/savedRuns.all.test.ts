@@ -1,7 +1,7 @@
 /** Replays the saved runs in the subfolders. A subfolder has the name of its search. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { type AsyncSearch, allSearches } from '../testSupport/searches/allSearches.js';
+import { type AsyncSearch, allSearches } from '../searches/allSearches.js';
 
 const folder = new URL('.', import.meta.url);
 const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -7,20 +7,16 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { runScript } from '../testSupport/golden/goldenCommands.js';
-import {
-  intactMachines,
-  machinesWithout,
-  type Removal,
-} from '../testSupport/golden/goldenRemoval.js';
+import { runScript } from '../golden/goldenCommands.js';
+import { intactMachines, machinesWithout, type Removal } from '../golden/goldenRemoval.js';
 import {
   firstDifference,
   type GoldenScript,
   parseScript,
   printScript,
   type ScriptResult,
-} from '../testSupport/golden/goldenScript.js';
-import { withMutant } from '../testSupport/mutants/mutant.js';
+} from '../golden/goldenScript.js';
+import { withMutant } from '../mutants/mutant.js';
 
 const folder = fileURLToPath(new URL('.', import.meta.url));
 const topics = [

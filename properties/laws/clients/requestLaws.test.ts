@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/state/entry.js';
 import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
-import { entry } from '../../evidence/testSupport/charts/script.js';
+import { entry } from '../../../testSupport/charts/script.js';
 import { honestAcknowledgements, oncePerRequest } from './requestLaws.js';
 
 function executes(watch: Watch, logEntry: Entry): string | undefined {

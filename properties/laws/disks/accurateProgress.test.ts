@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/state/leadership.js';
 import type { Progress } from '../../../machines/state/progress.js';
 import { initialProgress } from '../../../machines/state/progress.js';
-import { ScriptedDiskRun } from '../../evidence/testSupport/runs/scriptedDiskRun.js';
+import { ScriptedDiskRun } from '../../../testSupport/runs/scriptedDiskRun.js';
 import { accurateProgress } from './accurateProgress.js';
 
 /** A leader's state, with its own durable index and its progress for `b`. */

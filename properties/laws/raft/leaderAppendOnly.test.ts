@@ -1,6 +1,6 @@
 /** Tests of Leader Append-Only on long logs, which are checked incrementally. */
 import { describe, expect, it } from 'vitest';
-import { ScriptedRun } from '../../evidence/testSupport/runs/scriptedRun.js';
+import { ScriptedRun } from '../../../testSupport/runs/scriptedRun.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
 
 describe('Leader Append-Only, in a long log', () => {

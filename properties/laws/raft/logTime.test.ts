@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ServerStep } from '../../../actors/serverActor.js';
 import { Log, logStart } from '../../../machines/state/log.js';
-import { entry } from '../../evidence/testSupport/charts/script.js';
+import { entry } from '../../../testSupport/charts/script.js';
 import { logTime } from './logTime.js';
 
 function logOf(...stamps: readonly number[]): Log {

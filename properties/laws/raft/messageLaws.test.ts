@@ -6,8 +6,8 @@ import type { Leadership } from '../../../machines/state/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/state/messages.js';
 import { initialProgress } from '../../../machines/state/progress.js';
 import { afterChunkAccepted } from '../../../machines/state/snapshotInstallation.js';
-import { entry, logBase } from '../../evidence/testSupport/charts/script.js';
-import { ScriptedDiskRun } from '../../evidence/testSupport/runs/scriptedDiskRun.js';
+import { entry, logBase } from '../../../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../../../testSupport/runs/scriptedDiskRun.js';
 import {
   chunksInOrder,
   committedEntriesMatch,

@@ -7,8 +7,8 @@ import {
   appended,
   conflicted,
   timeoutNow,
-} from '../../evidence/testSupport/charts/script.js';
-import { ScriptedDiskRun } from '../../evidence/testSupport/runs/scriptedDiskRun.js';
+} from '../../../testSupport/charts/script.js';
+import { ScriptedDiskRun } from '../../../testSupport/runs/scriptedDiskRun.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 
 const leadership = { progress: {} } as unknown as Leadership;

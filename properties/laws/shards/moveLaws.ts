@@ -5,11 +5,11 @@ import {
   rangeContaining,
   type Shards,
   subtractRange,
-} from '../../../services/sharding/shardable/shardRanges.js';
-import { isRecovering } from '../../../services/sharding/shards/identity/groupIdentity.js';
-import { isNewerPlan } from '../../../services/sharding/shards/shardConfiguration.js';
-import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
-import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
+} from '../../../services/platform/sharding/shardable/shardRanges.js';
+import { isRecovering } from '../../../services/platform/sharding/shards/identity/groupIdentity.js';
+import { isNewerPlan } from '../../../services/platform/sharding/shards/shardConfiguration.js';
+import type { ShardedStateMachine } from '../../../services/platform/sharding/shards/sharded.js';
+import type { ShardStatus } from '../../../services/platform/sharding/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 import type { GroupLoss } from '../../../sim/groups/groupsSchedule.js';
 

@@ -13,11 +13,11 @@ import * as reading from '../../../machines/rules/reads.js';
 import type { EventOf, RuleResult, ServerContext } from '../../../machines/state/context.js';
 import type { Entry } from '../../../machines/state/entry.js';
 import { rule } from '../../../machines/xstate/rule.js';
-import { type KvCommand, kvMachine } from '../../evidence/testSupport/labs/lab/kvMachine.js';
-import type { LabCluster } from '../../evidence/testSupport/labs/lab/labCluster.js';
-import { playScenario } from '../../evidence/testSupport/labs/lab/runScenario.js';
-import { scenarios } from '../../evidence/testSupport/labs/raft/scenarios.js';
-import { type Mutant, provide, withMutant } from '../../evidence/testSupport/mutants/mutant.js';
+import { type KvCommand, kvMachine } from '../../evidence/labs/lab/kvMachine.js';
+import type { LabCluster } from '../../evidence/labs/lab/labCluster.js';
+import { playScenario } from '../../evidence/labs/lab/runScenario.js';
+import { scenarios } from '../../evidence/labs/raft/scenarios.js';
+import { type Mutant, provide, withMutant } from '../../evidence/mutants/mutant.js';
 import type { Scenario } from './lab/scenario.js';
 
 interface ScenarioMutant extends Pick<Mutant, 'machine' | 'part'> {

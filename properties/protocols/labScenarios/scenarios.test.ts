@@ -3,10 +3,10 @@
  * with `ROWS=R17,K11`.
  */
 import { describe, expect, it } from 'vitest';
-import { playScenario } from '../../evidence/testSupport/labs/lab/runScenario.js';
-import { scenarios } from '../../evidence/testSupport/labs/raft/scenarios.js';
-import { slow } from '../../evidence/testSupport/sampling.js';
-import { playedRows } from '../../evidence/testSupport/scenarioRows.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { playScenario } from '../../evidence/labs/lab/runScenario.js';
+import { scenarios } from '../../evidence/labs/raft/scenarios.js';
+import { playedRows } from '../../evidence/scenarioRows.js';
 import { clientLaws } from '../../laws/clients/clientLaws.js';
 import { raftLaws } from '../../laws/raft/raftLaws.js';
 

@@ -1,20 +1,20 @@
 /** Shows that each check of the shard scenario table can fail, by playing rows with a bug. */
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../services/kv/store/keyspace.js';
-import { HostedMachine } from '../../../services/replicated/step/evaluation/hostedMachine.js';
-import type { MoveCommand } from '../../../services/sharding/shards/controlCommands.js';
+import type { MoveCommand } from '../../../services/platform/sharding/shards/controlCommands.js';
 import {
   GroupShards,
   type PackedGroupShards,
-} from '../../../services/sharding/shards/groupShardMetadata.js';
-import { IncomingMoves } from '../../../services/sharding/shards/moves/incomingMoves.js';
-import { Rebalancer } from '../../../services/sharding/shards/moves/rebalancer.js';
-import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
-import { ShardTable } from '../../../services/sharding/shards/shardTable.js';
-import { playShardScenario } from '../../evidence/testSupport/labs/shards/shardScenario.js';
-import { shardScenarios } from '../../evidence/testSupport/labs/shards/shardScenarios.js';
-import { type Mutant, withMutant } from '../../evidence/testSupport/mutants/mutant.js';
-import { triesAll } from '../../evidence/testSupport/sampling.js';
+} from '../../../services/platform/sharding/shards/groupShardMetadata.js';
+import { IncomingMoves } from '../../../services/platform/sharding/shards/moves/incomingMoves.js';
+import { Rebalancer } from '../../../services/platform/sharding/shards/moves/rebalancer.js';
+import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
+import { ShardTable } from '../../../services/platform/sharding/shards/shardTable.js';
+import { HostedMachine } from '../../../services/replicated/step/evaluation/hostedMachine.js';
+import { triesAll } from '../../../testSupport/sampling.js';
+import { playShardScenario } from '../../evidence/labs/shards/shardScenario.js';
+import { shardScenarios } from '../../evidence/labs/shards/shardScenarios.js';
+import { type Mutant, withMutant } from '../../evidence/mutants/mutant.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
   /** A sample has the first row, and `npm run test:release` plays all. */

@@ -3,9 +3,9 @@
  * rows with `ROWS=S6,5A3`.
  */
 import { describe, expect, it } from 'vitest';
-import { playShardScenario } from '../../evidence/testSupport/labs/shards/shardScenario.js';
-import { shardScenarios } from '../../evidence/testSupport/labs/shards/shardScenarios.js';
-import { playedRows } from '../../evidence/testSupport/scenarioRows.js';
+import { playShardScenario } from '../../evidence/labs/shards/shardScenario.js';
+import { shardScenarios } from '../../evidence/labs/shards/shardScenarios.js';
+import { playedRows } from '../../evidence/scenarioRows.js';
 import { clientLaws } from '../../laws/clients/clientLaws.js';
 import { raftLaws } from '../../laws/raft/raftLaws.js';
 

@@ -3,7 +3,7 @@ import { Session } from 'node:inspector';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { benign } from '../../../sim/schedule.js';
-import { AsyncRaft, type Mistake } from '../../evidence/testSupport/ownRaft/asyncRaft.js';
+import { AsyncRaft, type Mistake } from '../../evidence/ownRaft/asyncRaft.js';
 import { drawn } from '../../search/campaign.js';
 import { assertRaftAsync } from './assertRaft.js';
 import { Raft } from './exampleRaft.fixture.js';

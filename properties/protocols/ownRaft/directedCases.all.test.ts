@@ -1,13 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { parseSchedule, scheduleText } from '../../../sim/format/scheduleFormat.js';
-import { AsyncRaft } from '../../evidence/testSupport/ownRaft/asyncRaft.js';
-import {
-  exampleRaft,
-  type Omission,
-  omissions,
-} from '../../evidence/testSupport/ownRaft/omissions.js';
-import { tickRaft } from '../../evidence/testSupport/ownRaft/tickRaft.js';
+import { AsyncRaft } from '../../evidence/ownRaft/asyncRaft.js';
+import { exampleRaft, type Omission, omissions } from '../../evidence/ownRaft/omissions.js';
+import { tickRaft } from '../../evidence/ownRaft/tickRaft.js';
 import { assertRaft, assertRaftAsync } from './assertRaft.js';
 import { directedCases } from './directedCases.js';
 import { Raft } from './exampleRaft.fixture.js';

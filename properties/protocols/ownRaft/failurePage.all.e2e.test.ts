@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
+import { needs } from '../../../testSupport/programs.js';
 import { chromiumProgram, launchChromium } from '../../../ui/testSupport/browser.fixture.js';
-import { AsyncRaft } from '../../evidence/testSupport/ownRaft/asyncRaft.js';
-import { needs } from '../../evidence/testSupport/programs.js';
+import { AsyncRaft } from '../../evidence/ownRaft/asyncRaft.js';
 import { assertRaftAsync } from './assertRaft.js';
 
 it('the page opens at the first wrong step, with the logs', needs(chromiumProgram), async () => {

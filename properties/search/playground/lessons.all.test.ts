@@ -1,8 +1,8 @@
 /** Plays each lesson, and checks that every step shows what its text says. */
 import { describe, expect, it } from 'vitest';
+import { record } from '../../../testSupport/runs/scenarios.fixture.js';
 import { eventOfStep, lessons } from '../../../ui/playground/lessons.js';
 import { roleIn, type ServerState } from '../../../ui/playground/recording.js';
-import { record } from '../../evidence/testSupport/runs/scenarios.fixture.js';
 
 /** Formats a server as its role's initial, its term, and its log, with `|` at the commit index. */
 function summary(server: ServerState): string {

@@ -1,17 +1,12 @@
 /** Tests the playground without a browser: recordings, tools, limits and the challenge. */
 import { describe, expect, inject, it } from 'vitest';
 import { parseSchedule } from '../../../sim/format/scheduleFormat.js';
+import { record, serversAt, use, useAll } from '../../../testSupport/runs/scenarios.fixture.js';
 import { extendRun, initialScenario, withoutLaterFaults } from '../../../ui/playground/edits.js';
 import { knownBugs, lostWriteLaw } from '../../../ui/playground/knownBugs.js';
 import { lessons } from '../../../ui/playground/lessons.js';
 import { leaderAmong, type Recording } from '../../../ui/playground/recording.js';
 import { tools } from '../../../ui/playground/tools.js';
-import {
-  record,
-  serversAt,
-  use,
-  useAll,
-} from '../../evidence/testSupport/runs/scenarios.fixture.js';
 import { play } from '../play.js';
 import { recordFile } from './recordFile.js';
 import { challengeCase, lostWriteIn, shrinkCase } from './searchLostWrite.js';

@@ -16,6 +16,8 @@
  */
 
 import * as fc from 'fast-check';
+import type { Shardable } from '../../../services/platform/sharding/shardable/shardable.js';
+import { sharded } from '../../../services/platform/sharding/shards/sharded.js';
 import { DirectBatcher } from '../../../services/replicated/client/directConnection.js';
 import { actorRouting } from '../../../services/replicated/client/shardedConnection.js';
 import type { OfferedAttempt } from '../../../services/replicated/leader/activities/activityRun.js';
@@ -31,8 +33,6 @@ import {
   publicNameOf,
 } from '../../../services/replicated/step/machineVersions.js';
 import { linkedMachinesOf } from '../../../services/replicated/step/validation/validateMachine.js';
-import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
-import { sharded } from '../../../services/sharding/shards/sharded.js';
 import { filmGroups } from '../../../sim/analysis/runRecording.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import type { GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';

@@ -15,11 +15,8 @@ import { startWorker } from '../../../services/replicated/server/client/nodeWork
 import { activity } from '../../../services/replicated/step/activity.js';
 import { instance } from '../../../services/replicated/step/messages/instanceLogic.js';
 import { sendToInstance } from '../../../services/replicated/step/messages/sendToInstance.js';
-import { Dice } from '../../evidence/testSupport/runs/dice.js';
-import {
-  groupNames,
-  HostCluster,
-} from '../../evidence/testSupport/searches/cluster/hostCluster.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { groupNames, HostCluster } from '../../evidence/searches/cluster/hostCluster.js';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 const customers = ['ann', 'bob', 'eve'];

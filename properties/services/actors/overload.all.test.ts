@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
-import { ClusterRun, type Step } from '../../evidence/testSupport/searches/cluster/clusterRun.js';
-import type { OverloadOptions } from '../../evidence/testSupport/searches/cluster/workloads/overload/lastingOverload.js';
+import { ClusterRun, type Step } from '../../evidence/searches/cluster/clusterRun.js';
+import type { OverloadOptions } from '../../evidence/searches/cluster/workloads/overload/lastingOverload.js';
 
 const usual = {
   stepMs: 20,

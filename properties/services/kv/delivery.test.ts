@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { historyOf, type Row } from '../../evidence/testSupport/runs/history.fixture.js';
+import { historyOf, type Row } from '../../../testSupport/runs/history.fixture.js';
 import { Deliveries } from './delivery.js';
 
 const push: Row = [0, 0, 1, 'RPUSH q v1.', 1];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
 import { simulateGroups } from '../../../sim/groups/simulatedGroups.js';
-import { slow } from '../../evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import type { KvSchedule } from './kvSchedules.js';
 import { KvWorkload } from './kvWorkload.js';
 import { kvSimulation } from './playKv.js';

@@ -7,22 +7,25 @@
  */
 
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
-import type { GroupService } from '../../../services/host/groupService.js';
-import { CommandReader } from '../../../services/host/protocol/commandEncoding.js';
-import type { Caller } from '../../../services/host/protocol/encodedCommand.js';
-import { FieldReader } from '../../../services/host/protocol/fields.js';
-import { ok, type Reply, replyType } from '../../../services/host/protocol/reply.js';
-import { slotCodec } from '../../../services/host/protocol/slotCodec.js';
-import { ReplyWriter } from '../../../services/host/redis/respReply.js';
 import { Arguments } from '../../../services/kv/store/commands/arguments.js';
 import { storeCommandsByName } from '../../../services/kv/store/commands/commandTable.js';
 import { decodeLimited } from '../../../services/kv/store/entryLimits.js';
 import { operation } from '../../../services/kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
 import { slotsOf, transactionCommands } from '../../../services/kv/store/slots.js';
-import { groupNumber } from '../../../services/sharding/admin/groupName.js';
-import type { Shards } from '../../../services/sharding/shardable/shardRanges.js';
-import { type ShardedStateMachine, sharded } from '../../../services/sharding/shards/sharded.js';
+import type { GroupService } from '../../../services/platform/host/groupService.js';
+import { CommandReader } from '../../../services/platform/redis/protocol/commandEncoding.js';
+import type { Caller } from '../../../services/platform/redis/protocol/encodedCommand.js';
+import { FieldReader } from '../../../services/platform/redis/protocol/fields.js';
+import { ok, type Reply, replyType } from '../../../services/platform/redis/protocol/reply.js';
+import { slotCodec } from '../../../services/platform/redis/protocol/slotCodec.js';
+import { ReplyWriter } from '../../../services/platform/redis/respReply.js';
+import { groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
+import type { Shards } from '../../../services/platform/sharding/shardable/shardRanges.js';
+import {
+  type ShardedStateMachine,
+  sharded,
+} from '../../../services/platform/sharding/shards/sharded.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
 import type { Change, Commit } from '../../../sim/linearizability/witness.js';
 import { CommitRecorder, transactionOf } from '../shards/commitRecorder.js';

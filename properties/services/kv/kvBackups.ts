@@ -3,19 +3,22 @@ import { restoreSnapshot } from '../../../actors/snapshots/restoreSnapshot.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
 import { ByteFeed, type ByteParser } from '../../../actors/wire/incrementalParser.js';
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
-import { slotCodec } from '../../../services/host/protocol/slotCodec.js';
 import { shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
-import type { BackupGroup } from '../../../services/operations/backup/backupFormat.js';
-import { MetadataParser } from '../../../services/operations/backup/groupMetadata.js';
+import type { BackupGroup } from '../../../services/platform/operations/backup/backupFormat.js';
+import { MetadataParser } from '../../../services/platform/operations/backup/groupMetadata.js';
 import {
   BackupInspector,
   RestoreWriter,
   type VerifiedBackup,
-} from '../../../services/operations/backup/restoreWriter.js';
-import { type Shards, subtractRange } from '../../../services/sharding/shardable/shardRanges.js';
-import { sharded } from '../../../services/sharding/shards/sharded.js';
-import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
+} from '../../../services/platform/operations/backup/restoreWriter.js';
+import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
+import { slotCodec } from '../../../services/platform/redis/protocol/slotCodec.js';
+import {
+  type Shards,
+  subtractRange,
+} from '../../../services/platform/sharding/shardable/shardRanges.js';
+import { sharded } from '../../../services/platform/sharding/shards/sharded.js';
+import type { ShardStatus } from '../../../services/platform/sharding/shards/shardStatus.js';
 import { Digest } from '../../../sim/digest.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';

@@ -4,7 +4,7 @@
  */
 
 import { sha1Hex } from '../../../actors/basics/sha1.js';
-import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
+import { latin1Bytes } from '../../../services/platform/redis/protocol/latin1.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
 import type { SimulatedSocket } from '../../../sim/network/socket.js';
 import type { Operation } from '../../../sim/run.js';

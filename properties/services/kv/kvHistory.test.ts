@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { historyOf, type Row } from '../../evidence/testSupport/runs/history.fixture.js';
+import { historyOf, type Row } from '../../../testSupport/runs/history.fixture.js';
 import { missingLabel, stringLabelOf } from './keyLabels.js';
 import { checkKvHistory, type KvCheckOptions } from './kvHistory.js';
 

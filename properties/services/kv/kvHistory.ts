@@ -14,7 +14,7 @@
  * - Pipelined requests on one slot must take effect in their order. The earlier request sets a mark
  *   that the later one needs.
  */
-import { keySlot } from '../../../services/host/protocol/keySlot.js';
+import { keySlot } from '../../../services/platform/redis/protocol/keySlot.js';
 import type { Linearization } from '../../../sim/analysis/linearization.js';
 import { checkLinearizable } from '../../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../../sim/linearizability/model.js';

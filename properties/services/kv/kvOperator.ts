@@ -2,17 +2,17 @@
  * A simulated operator, who adds groups that run in other processes and declares groups lost. The
  * operator runs the code of `raftchart shards`, and retries until the change has taken effect.
  */
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
+import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import {
   AdminClient,
   type AdminReply,
   type SendAdminCommand,
-} from '../../../services/sharding/admin/adminClient.js';
-import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
+} from '../../../services/platform/sharding/admin/adminClient.js';
+import type { PlanRequest } from '../../../services/platform/sharding/admin/planRequests.js';
 import {
   type ProcedureOutcome,
   ShardsProcedure,
-} from '../../../services/sharding/admin/shardsProcedure.js';
+} from '../../../services/platform/sharding/admin/shardsProcedure.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
 import { exactClock } from '../../../sim/time/exactClock.js';
 import { encodeRequests, isError, ReplyParser } from './respClient.js';

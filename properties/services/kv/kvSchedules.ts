@@ -5,9 +5,9 @@
  */
 import * as fc from 'fast-check';
 import { holdLevelMin } from '../../../actors/capabilities.js';
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
-import { groupName } from '../../../services/sharding/admin/groupName.js';
-import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
+import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
+import { groupName } from '../../../services/platform/sharding/admin/groupName.js';
+import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import { serverAddresses } from '../../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';

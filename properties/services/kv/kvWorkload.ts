@@ -1,12 +1,12 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
 import { invariant } from '../../../machines/basics/invariant.js';
-import { HostProcess } from '../../../services/host/hostProcess.js';
-import { reservedOpcodes } from '../../../services/host/protocol/commandEncoding.js';
-import { slotCount } from '../../../services/host/protocol/keySlot.js';
-import type { CommandPort } from '../../../services/host/redis/commandPort.js';
-import type { RedisLimits } from '../../../services/host/redis/limits.js';
 import { kvService } from '../../../services/kv/service/kvService.js';
+import { HostProcess } from '../../../services/platform/host/hostProcess.js';
+import type { CommandPort } from '../../../services/platform/redis/commandPort.js';
+import type { RedisLimits } from '../../../services/platform/redis/limits.js';
+import { reservedOpcodes } from '../../../services/platform/redis/protocol/commandEncoding.js';
+import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import type { Linearization } from '../../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../../sim/groups/groupPlacement.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';

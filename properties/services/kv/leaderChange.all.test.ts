@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
-import { leaderChangeSchedule } from '../../evidence/testSupport/mutants/leaderChangeSchedule.js';
+import { leaderChangeSchedule } from '../../evidence/mutants/leaderChangeSchedule.js';
 import { slotOfKey } from './kvHistory.js';
 import { playKv } from './playKv.js';
 

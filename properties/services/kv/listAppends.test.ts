@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { historyOf, type Row } from '../../evidence/testSupport/runs/history.fixture.js';
+import { historyOf, type Row } from '../../../testSupport/runs/history.fixture.js';
 import { appendOnlyKeysOf, findListAnomaly } from './listAppends.js';
 
 function anomalyOf(...rows: Row[]): string | undefined {

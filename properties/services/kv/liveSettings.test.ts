@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
 import { simulateGroups } from '../../../sim/groups/simulatedGroups.js';
-import { slow } from '../../evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { encodeRequests, isError, ReplyParser, type RespValue } from './respClient.js';
 import { launchKvProcess } from './simulatedProcess.js';
 

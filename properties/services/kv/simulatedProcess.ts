@@ -1,12 +1,15 @@
 /** Runs the production key-value process on the simulator's sockets, disks and clocks. */
 
 import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
-import { HostProcess } from '../../../services/host/hostProcess.js';
-import type { HostPlatform } from '../../../services/host/platform.js';
-import type { CommandPort } from '../../../services/host/redis/commandPort.js';
-import type { ClientListener, ListenerHandlers } from '../../../services/host/redis/platform.js';
-import type { KvServerOptions } from '../../../services/host/serverOptions.js';
 import { kvService, type StoreTuning } from '../../../services/kv/service/kvService.js';
+import { HostProcess } from '../../../services/platform/host/hostProcess.js';
+import type { HostPlatform } from '../../../services/platform/host/platform.js';
+import type { KvServerOptions } from '../../../services/platform/host/serverOptions.js';
+import type { CommandPort } from '../../../services/platform/redis/commandPort.js';
+import type {
+  ClientListener,
+  ListenerHandlers,
+} from '../../../services/platform/redis/platform.js';
 import type { SiteProcess } from '../../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import { SyncPromise } from '../../../sim/groups/syncPromise.js';

@@ -1,7 +1,7 @@
 /** Records the order in which the logs apply commands to each shard, as a history's witness. */
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
-import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
+import type { Shardable } from '../../../services/platform/sharding/shardable/shardable.js';
+import { jsonShardCodec } from '../../../services/platform/sharding/shards/shardCodec.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
 import type { Change, Witness } from '../../../sim/linearizability/witness.js';
 import { CommitRecorder, transactionOf } from './commitRecorder.js';

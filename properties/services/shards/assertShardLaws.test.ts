@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { fromShardReducer } from '../../../services/sharding/shards/fromShardReducer.js';
-import { slow, triesAll } from '../../evidence/testSupport/sampling.js';
+import { fromShardReducer } from '../../../services/platform/sharding/shards/fromShardReducer.js';
+import { slow, triesAll } from '../../../testSupport/sampling.js';
 import { assertShardLaws, searchShards } from './assertShardLaws.js';
 
 type Add = { readonly shard: number; readonly amount: number };

@@ -6,8 +6,8 @@
  */
 
 import * as fc from 'fast-check';
-import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
-import { sharded } from '../../../services/sharding/shards/sharded.js';
+import type { Shardable } from '../../../services/platform/sharding/shardable/shardable.js';
+import { sharded } from '../../../services/platform/sharding/shards/sharded.js';
 import { filmGroups } from '../../../sim/analysis/runRecording.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';

@@ -8,7 +8,7 @@
  */
 import * as fc from 'fast-check';
 import type { Settings } from '../../../machines/state/settings.js';
-import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
+import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../../sim/faults/faults.js';
 import type { GroupLoss, GroupsSchedule, GroupWindow } from '../../../sim/groups/groupsSchedule.js';

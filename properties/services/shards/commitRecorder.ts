@@ -3,7 +3,7 @@
  * one commit, at the moment of its decision: its other parts are locked until they are applied.
  */
 import { pushAll } from '../../../machines/basics/arrays.js';
-import type { TransactionCommand } from '../../../services/sharding/transactions/transactionCommand.js';
+import type { TransactionCommand } from '../../../services/platform/sharding/transactions/transactionCommand.js';
 import type { Change, Commit } from '../../../sim/linearizability/witness.js';
 
 export class CommitRecorder {

@@ -1,5 +1,5 @@
 /** Counts the situations that a search of a sharded cluster must reach. It checks nothing. */
-import { lastRecoveryOf } from '../../../services/sharding/shards/shardConfiguration.js';
+import { lastRecoveryOf } from '../../../services/platform/sharding/shards/shardConfiguration.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import type { Law } from '../../../sim/law.js';

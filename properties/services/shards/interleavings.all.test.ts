@@ -1,12 +1,12 @@
 /** Model-checks single and repeated shard moves over every interleaving. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../../evidence/testSupport/sampling.js';
+import { sampleOf } from '../../../testSupport/sampling.js';
 import {
   type ExploreOptions,
   exploreMoves,
-} from '../../evidence/testSupport/shardModel/interleavings.fixture.js';
-import type { MakeMachine } from '../../evidence/testSupport/shardModel/leaderModel.fixture.js';
-import { shardedText } from '../../evidence/testSupport/shardModel/shardedText.fixture.js';
+} from '../../evidence/shardModel/interleavings.fixture.js';
+import type { MakeMachine } from '../../evidence/shardModel/leaderModel.fixture.js';
+import { shardedText } from '../../evidence/shardModel/shardedText.fixture.js';
 
 /** Each case has a minimum state count, so that a shrinking search is noticed. */
 const cases: readonly (readonly [ExploreOptions, worldsMin: number])[] = [

@@ -1,6 +1,6 @@
 /** The sequential specification of a sharded state machine, for the linearizability check. */
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
+import type { Shardable } from '../../../services/platform/sharding/shardable/shardable.js';
 import { type Model, stepWithResult } from '../../../sim/linearizability/model.js';
 
 /** A list of commands, or a list of queries, that takes effect atomically. */

@@ -7,17 +7,23 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
-import { parseRedirect, type Shardable } from '../../../services/sharding/shardable/shardable.js';
-import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
+import {
+  parseRedirect,
+  type Shardable,
+} from '../../../services/platform/sharding/shardable/shardable.js';
+import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
 import {
   MachineRouter,
   type MachineRouterOptions,
   TransactionRefused,
-} from '../../../services/sharding/shards/routing/machineRouter.js';
-import { OwnerLoader } from '../../../services/sharding/shards/routing/ownerLoader.js';
-import type { Settled } from '../../../services/sharding/shards/routing/routedCall.js';
-import { jsonShardCodec, type ShardCodec } from '../../../services/sharding/shards/shardCodec.js';
-import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
+} from '../../../services/platform/sharding/shards/routing/machineRouter.js';
+import { OwnerLoader } from '../../../services/platform/sharding/shards/routing/ownerLoader.js';
+import type { Settled } from '../../../services/platform/sharding/shards/routing/routedCall.js';
+import {
+  jsonShardCodec,
+  type ShardCodec,
+} from '../../../services/platform/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../../services/platform/sharding/shards/shardStatus.js';
 import { type Linearization, linearizationOf } from '../../../sim/analysis/linearization.js';
 import { GroupClient } from '../../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';

@@ -1,17 +1,17 @@
 /** Checks the invariants of shard moves with a fault at every step of a move. */
 import { describe, expect, it } from 'vitest';
-import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
+import { jsonShardCodec } from '../../../services/platform/sharding/shards/shardCodec.js';
 import type { Fault } from '../../../sim/faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../../sim/groups/simulatedGroups.js';
-import { sampleOf, triesAll } from '../../evidence/testSupport/sampling.js';
+import { sampleOf, triesAll } from '../../../testSupport/sampling.js';
 import {
   moveCommand,
   playShards,
   shardDirections,
   shardedSums,
   shardView,
-} from '../../evidence/testSupport/searches/layers/moves/runShardSchedule.js';
+} from '../../evidence/searches/layers/moves/runShardSchedule.js';
 import { movesFinish } from '../../laws/shards/moveLaws.js';
 
 /** Picks `count` evenly spaced moments. */

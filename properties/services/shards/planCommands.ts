@@ -1,6 +1,6 @@
 /** The commands with which a simulated operator changes the shard plan. */
-import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
-import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
+import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
+import { jsonShardCodec } from '../../../services/platform/sharding/shards/shardCodec.js';
 
 /** Returns the event that adds groups to the shard plan, without addresses. */
 export function joinEvent(groups: readonly string[]): ShardsEvent {

@@ -3,24 +3,24 @@
  * end up where the plan assigns it.
  */
 import { describe, expect, it } from 'vitest';
-import type { ShardsEvent } from '../../../services/sharding/shards/planning/nextConfiguration.js';
-import { jsonShardCodec } from '../../../services/sharding/shards/shardCodec.js';
-import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
+import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
+import { jsonShardCodec } from '../../../services/platform/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../../services/platform/sharding/shards/shardStatus.js';
 import type { Fault } from '../../../sim/faults/fault.js';
 import { benignGroups, type GroupLoadItem } from '../../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../../sim/groups/simulatedGroups.js';
 import { draw } from '../../../sim/random.js';
 import type { Operation } from '../../../sim/run.js';
-import { planConvergence } from '../../evidence/testSupport/runs/planConvergence.js';
-import { triesAll } from '../../evidence/testSupport/sampling.js';
-import { sumShardCount } from '../../evidence/testSupport/searches/layers/moves/expiringSums.js';
+import { planConvergence } from '../../../testSupport/runs/planConvergence.js';
+import { triesAll } from '../../../testSupport/sampling.js';
+import { sumShardCount } from '../../evidence/searches/layers/moves/expiringSums.js';
 import {
   playShards,
   shardDirections,
   shardedSums,
   shardLaws,
   shardView,
-} from '../../evidence/testSupport/searches/layers/moves/runShardSchedule.js';
+} from '../../evidence/searches/layers/moves/runShardSchedule.js';
 
 const names = ['west', 'east', 'north'];
 const laws = [...shardLaws, planConvergence(shardView)];

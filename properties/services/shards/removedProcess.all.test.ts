@@ -1,7 +1,7 @@
 /** Removes a process from its group while it coordinates transactions, in virtual time. */
 import { expect, it } from 'vitest';
-import { GroupProcess } from '../../evidence/testSupport/searches/nodeHosts/nodeGroupProcess.js';
-import { VirtualNode } from '../../evidence/testSupport/virtualNode/nodeVirtualNode.js';
+import { VirtualNode } from '../../../testSupport/virtualNode/nodeVirtualNode.js';
+import { GroupProcess } from '../../evidence/searches/nodeHosts/nodeGroupProcess.js';
 import type { RespValue } from '../kv/respClient.js';
 
 /** Starts `main` on three processes, and `main/2` on a fourth. */

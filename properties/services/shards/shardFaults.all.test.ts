@@ -2,14 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups, type GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../sim/run.js';
-import {
-  type Add,
-  sumShardCount,
-} from '../../evidence/testSupport/searches/layers/moves/expiringSums.js';
-import {
-  moveCommand,
-  playShards,
-} from '../../evidence/testSupport/searches/layers/moves/runShardSchedule.js';
+import { type Add, sumShardCount } from '../../evidence/searches/layers/moves/expiringSums.js';
+import { moveCommand, playShards } from '../../evidence/searches/layers/moves/runShardSchedule.js';
 import { planCommand } from './planCommands.js';
 
 const joinedMs = 600;

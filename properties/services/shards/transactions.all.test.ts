@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../../machines/state/settings.js';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
-import { moveCommand } from '../../evidence/testSupport/searches/layers/moves/runShardSchedule.js';
+import { moveCommand } from '../../evidence/searches/layers/moves/runShardSchedule.js';
 import {
   allReads,
   transactionsRun,
-} from '../../evidence/testSupport/searches/layers/transactions/runTransactionSchedule.js';
+} from '../../evidence/searches/layers/transactions/runTransactionSchedule.js';
 
 describe('a transaction whose coordinator crashes', () => {
   const groups = ['east', 'north', 'west'];

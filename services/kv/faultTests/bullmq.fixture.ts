@@ -1,7 +1,7 @@
 /** A BullMQ application that uses every kind of job, and checks that none is lost. */
 import { FlowProducer, Queue, QueueEvents, Worker } from 'bullmq';
 import { expect } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 
 const name = 'jobs';
 

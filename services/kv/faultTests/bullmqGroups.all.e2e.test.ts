@@ -5,10 +5,10 @@ import { freeBasePort } from '../../../cli/freePorts.js';
 import { raftPortOffset } from '../../../cli/optionValues.js';
 import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import type { ShardsReport } from '../../sharding/admin/shardsReport.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { keySlot } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import type { ShardsReport } from '../../platform/sharding/admin/shardsReport.js';
 import { runBullmq } from './bullmq.fixture.js';
 
 const workspace = new TempWorkspace();

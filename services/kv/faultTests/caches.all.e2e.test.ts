@@ -10,8 +10,8 @@ import { RedisStore } from 'connect-redis';
 import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { needs, probe } from '../../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { needs, probe } from '../../../testSupport/programs.js';
 import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
 let cluster: FaultyCluster;

@@ -1,7 +1,7 @@
 /** Tests wall-clock jumps. Keys expire by log time, which the leader's clock advances. */
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { FaultyCluster, retryingClient, type TestServerId } from './faultyCluster.fixture.js';
 
 const dayMs = 24 * 60 * 60 * 1000;

@@ -1,8 +1,8 @@
 /** Disks that are slow, hang, fill up, or fail. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { replaceServerRemedy } from '../../../actors/store/recoveryAdvice.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { sampleOf } from '../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { sampleOf } from '../../../testSupport/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 

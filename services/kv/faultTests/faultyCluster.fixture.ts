@@ -11,7 +11,7 @@ import {
 } from '../../../bench/harness/clusterPolling.js';
 import { ioredisClient, singleConnection } from '../../../bench/harness/ioredisClient.js';
 import { freePorts } from '../../../cli/freePorts.js';
-import { hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../../testSupport/eventually.js';
 import { FaultyServer, type WrapperCommand } from './faultyServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;

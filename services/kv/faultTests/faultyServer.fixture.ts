@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { ManagedProcess } from '../../../cli/managedProcess.js';
 import { mainPath, userEnvironment } from '../../../cli/testSupport/commandRun.fixture.js';
-import { hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../../testSupport/eventually.js';
 
 const faultsUrl = new URL('./nodeFaults.fixture.mjs', import.meta.url).href;
 

@@ -4,7 +4,7 @@
 import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { FaultyServer } from './faultyServer.fixture.js';
 import { Ledger } from './ledger.fixture.js';

@@ -6,7 +6,7 @@
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
 import type { OutcomeType } from '../../../machines/state/outcome.js';
-import { eventually, shortSleep } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../../testSupport/eventually.js';
 import { type FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 
 /** `unknown`: the write was sent, but it got no reply, or `-UNKNOWN`. */

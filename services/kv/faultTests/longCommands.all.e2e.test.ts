@@ -1,7 +1,7 @@
 /** Long and pipelined commands on three processes, sent to the leader and to a follower. */
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { FaultyCluster, retryingClient } from './faultyCluster.fixture.js';
 
 describe('a cluster', () => {

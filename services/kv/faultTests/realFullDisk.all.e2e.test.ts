@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { needs } from '../../../testSupport/programs.js';
 import { FaultyCluster } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 

@@ -11,7 +11,7 @@ import Redlock from 'redlock';
 import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../../testSupport/eventually.js';
 import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
 describe('while the leader is killed', () => {

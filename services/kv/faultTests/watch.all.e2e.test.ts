@@ -1,7 +1,7 @@
 /** WATCH of a missing key on three processes, while leadership moves to a restored server. */
 import { readdirSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { FaultyCluster, retryingClient, type TestServerId } from './faultyCluster.fixture.js';
 
 it('decides EXEC correctly on a leader that restarted from a snapshot after WATCH', async () => {

@@ -4,10 +4,10 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { needs } from '../../../properties/evidence/testSupport/programs.js';
-import { triesAll } from '../../../properties/evidence/testSupport/sampling.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { ReplyWriter } from '../../host/redis/respReply.js';
+import { needs } from '../../../testSupport/programs.js';
+import { triesAll } from '../../../testSupport/sampling.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { ReplyWriter } from '../../platform/redis/respReply.js';
 import {
   parseReplies,
   type RealRedis,

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { sha1Hex } from '../../../actors/basics/sha1.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { chunks } from '../testSupport/corpus.fixture.js';
 import { mutate, randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
 import { echoHost, runLua, textOfRun } from '../testSupport/runLua.fixture.js';

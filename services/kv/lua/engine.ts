@@ -29,7 +29,7 @@
  * The manual (`docs/3-reference/store.md`) lists all differences from Redis.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
-import { errorReply, type Reply, replyType } from '../../host/protocol/reply.js';
+import { errorReply, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
 import { Frame, fail, LuaError, thread } from './callStack.js';
 import { Closure, type Prototype } from './closure.js';
 import { compile } from './compiler.js';

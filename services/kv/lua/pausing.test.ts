@@ -1,7 +1,7 @@
 /** Runs scripts with a pause at every possible point, and compares them with runs without one. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { latin1 } from '../../host/protocol/latin1.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
 import { chunks } from '../testSupport/corpus.fixture.js';
 import { randomChunk, seededRandom } from '../testSupport/programs.fixture.js';
 import { echoHost, runLua } from '../testSupport/runLua.fixture.js';

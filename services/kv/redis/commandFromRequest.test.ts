@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { commandFromRequest, encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { defaultRedisLimits } from '../../host/redis/limits.js';
-import { RequestParser } from '../../host/redis/resp.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { defaultRedisLimits } from '../../platform/redis/limits.js';
+import {
+  commandFromRequest,
+  encodeCommand,
+} from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { RequestParser } from '../../platform/redis/resp.js';
 import { operation } from '../store/kvCommand.js';
 
 const encode = (words: readonly string[]) =>

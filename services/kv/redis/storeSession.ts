@@ -1,5 +1,5 @@
 /** The store's own state in a Redis front end, as its command handlers see it. */
-import type { RedisService, RedisSession } from '../../host/redis/session.js';
+import type { RedisService, RedisSession } from '../../platform/redis/session.js';
 import type { WaiterHost } from './blocking/waiter.js';
 import type { PubSub } from './pubSub/pubSub.js';
 

@@ -7,10 +7,10 @@
  * counts as changed.
  */
 
-import { commandHeaderBytes } from '../../host/protocol/commandEncoding.js';
-import { fieldEnd } from '../../host/protocol/fields.js';
-import { integer } from '../../host/protocol/reply.js';
-import type { CommandPort } from '../../host/redis/commandPort.js';
+import type { CommandPort } from '../../platform/redis/commandPort.js';
+import { commandHeaderBytes } from '../../platform/redis/protocol/commandEncoding.js';
+import { fieldEnd } from '../../platform/redis/protocol/fields.js';
+import { integer } from '../../platform/redis/protocol/reply.js';
 import { loggedQueryBytesMax } from '../store/commands/commandTraits.js';
 import { operation, setFlag, versionsFlag } from '../store/kvCommand.js';
 

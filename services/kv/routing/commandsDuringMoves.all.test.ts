@@ -4,9 +4,9 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { triesAll } from '../../../properties/evidence/testSupport/sampling.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { triesAll } from '../../../testSupport/sampling.js';
+import { keySlot } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { type TestClient, testFrontEnd } from '../testSupport/testClient.fixture.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
 import { operation } from '../store/kvCommand.js';
 import { crossGroupLimitError } from './crossGroupLimits.js';
 

@@ -1,7 +1,7 @@
 /** Limits the size of commands that span groups, because splitting them blocks the event loop. */
 
-import { CommandReader } from '../../host/protocol/commandEncoding.js';
-import { errorReply, type Reply } from '../../host/protocol/reply.js';
+import { CommandReader } from '../../platform/redis/protocol/commandEncoding.js';
+import { errorReply, type Reply } from '../../platform/redis/protocol/reply.js';
 import { countArguments } from '../store/commands/encodedFields.js';
 import { operation } from '../store/kvCommand.js';
 import { argumentsPerKey } from './splitCommand.js';

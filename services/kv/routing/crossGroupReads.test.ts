@@ -1,13 +1,13 @@
 /** Cross-group reads, which use local replicas and write no log entries. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
-import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
-import { sharded } from '../../sharding/shards/sharded.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import type { PortOutcome, PortSuccess } from '../../platform/redis/commandPort.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
+import type { ShardOrder } from '../../platform/sharding/shards/controlCommands.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
 import { operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';

@@ -5,18 +5,18 @@
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TimeSlicer } from '../../../actors/time/timeSlicer.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { OnOutcome, PortOutcome, ReadState } from '../../host/redis/commandPort.js';
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
+import type { OnOutcome, PortOutcome, ReadState } from '../../platform/redis/commandPort.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
 import {
   type PartReadResult,
   type ReadPart,
   type ReadTransactionOptions,
   readTransaction,
-} from '../../sharding/transactions/readTransaction.js';
-import { ReadValidationBatcher } from '../../sharding/transactions/readValidationBatcher.js';
-import type { ShardReading } from '../../sharding/transactions/shardChanges.js';
+} from '../../platform/sharding/transactions/readTransaction.js';
+import { ReadValidationBatcher } from '../../platform/sharding/transactions/readValidationBatcher.js';
+import type { ShardReading } from '../../platform/sharding/transactions/shardChanges.js';
 import { decodeRedirect, slotsOf } from '../store/slots.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';

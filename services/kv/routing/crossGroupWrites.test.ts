@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
-import { moveShards } from '../../sharding/shards/moveShards.js';
-import { sharded } from '../../sharding/shards/sharded.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { keySlot } from '../../platform/redis/protocol/keySlot.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
+import { moveShards } from '../../platform/sharding/shards/moveShards.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
 import { operation } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';

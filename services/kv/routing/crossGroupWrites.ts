@@ -4,25 +4,28 @@
  * that spans slots.
  */
 import { capabilities, supports } from '../../../actors/capabilities.js';
+import type { OnOutcome, PortOutcome } from '../../platform/redis/commandPort.js';
+import { defaultRedisLimits } from '../../platform/redis/limits.js';
 import {
   CommandReader,
   encodeCommand,
   firstQueryOpcode,
   mergeCommands,
-} from '../../host/protocol/commandEncoding.js';
-import { crossSlot } from '../../host/protocol/errors.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, ok, type Reply, replyType } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
-import { defaultRedisLimits } from '../../host/redis/limits.js';
-import type { SendCommand } from '../../sharding/transactions/coordinator.js';
-import { LivenessProbe } from '../../sharding/transactions/livenessProbe.js';
-import { type TransactionOutcome, transact } from '../../sharding/transactions/transact.js';
+} from '../../platform/redis/protocol/commandEncoding.js';
+import { crossSlot } from '../../platform/redis/protocol/errors.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { errorReply, ok, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { SendCommand } from '../../platform/sharding/transactions/coordinator.js';
+import { LivenessProbe } from '../../platform/sharding/transactions/livenessProbe.js';
+import {
+  type TransactionOutcome,
+  transact,
+} from '../../platform/sharding/transactions/transact.js';
 import {
   type BatchableOptions,
   TransactionBatcher,
-} from '../../sharding/transactions/transactionBatcher.js';
+} from '../../platform/sharding/transactions/transactionBatcher.js';
 import {
   isOpenEnded,
   mayHaveLongReply,

@@ -1,5 +1,5 @@
 /** Caches each group's answer to one fixed query, and refreshes it on demand. */
-import type { Reply } from '../../host/protocol/reply.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 
 /** How long a caller waits for a group's answer, in ms. */

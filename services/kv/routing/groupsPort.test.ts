@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
-import type { CommandPort, PortOutcome } from '../../host/redis/commandPort.js';
+import { slow } from '../../../testSupport/sampling.js';
+import type { CommandPort, PortOutcome } from '../../platform/redis/commandPort.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { keySlot } from '../../platform/redis/protocol/keySlot.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
 import { operation } from '../store/kvCommand.js';
 import { commandPortContract } from '../testSupport/commandPort.contract.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';

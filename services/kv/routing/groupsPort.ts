@@ -10,9 +10,9 @@
  *    - `scatterGather.ts` and `slotScan.ts` implement the commands on the whole keyspace, and
  *      `pipelinedKeyspaceReads.ts` orders those reads among the writes of a pipeline.
  *    - `scriptRouting.ts` implements the commands on the scripts of all groups.
- * 4. The shard router (`../../sharding/shards/routing/shardRouter.ts`) keeps the order within each
- *    slot, batches commands, finds the owner and follows redirects. `slotRouter.ts` sets it up for
- *    the store.
+ * 4. The shard router (`../../platform/sharding/shards/routing/shardRouter.ts`) keeps the order
+ *    within each slot, batches commands, finds the owner and follows redirects. `slotRouter.ts`
+ *    sets it up for the store.
  * 5. If the keys belong to several groups, `splitCommand.ts` splits the command. Writes then use
  *    two-phase commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
  *    (`crossGroupReads.ts`).
@@ -38,9 +38,7 @@ import {
   type GroupAccess,
   groupNamesOf,
   type HostedGroup,
-} from '../../host/connections/hostedGroup.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+} from '../../platform/host/connections/hostedGroup.js';
 import type {
   CommandPort,
   CommandRuns,
@@ -48,10 +46,12 @@ import type {
   OnOutcome,
   PortOutcome,
   RunningScript,
-} from '../../host/redis/commandPort.js';
-import type { SlotMap } from '../../host/redis/slotMap.js';
-import { OwnerLoader } from '../../sharding/shards/routing/ownerLoader.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+} from '../../platform/redis/commandPort.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { SlotMap } from '../../platform/redis/slotMap.js';
+import { OwnerLoader } from '../../platform/sharding/shards/routing/ownerLoader.js';
+import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
 import { slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import { runRoleOf } from './pipelinedKeyspaceReads.js';

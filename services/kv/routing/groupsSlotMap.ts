@@ -8,26 +8,26 @@
 import { isLoopback } from '../../../actors/transport/address.js';
 import { fnvOfText } from '../../../actors/wire/fnv.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import type { HostedGroup } from '../../host/connections/hostedGroup.js';
+import type { HostedGroup } from '../../platform/host/connections/hostedGroup.js';
 import {
   decodeHealth,
   encodeHealthQuery,
   type GroupHealth,
-} from '../../host/protocol/groupHealth.js';
-import { errorReply, type Reply } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+} from '../../platform/redis/protocol/groupHealth.js';
+import { errorReply, type Reply } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import {
   type ClientLocation,
   endpointOf,
   type SlotGroup,
   type SlotMap,
   type SlotProcess,
-} from '../../host/redis/slotMap.js';
-import { coalesceRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
-import { memberNames } from '../../sharding/shards/identity/groupIdentity.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
-import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+} from '../../platform/redis/slotMap.js';
+import { coalesceRanges, type Shards } from '../../platform/sharding/shardable/shardRanges.js';
+import { memberNames } from '../../platform/sharding/shards/identity/groupIdentity.js';
+import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
+import type { ShardConfiguration } from '../../platform/sharding/shards/shardConfiguration.js';
+import type { ShardStatus } from '../../platform/sharding/shards/shardStatus.js';
 import { slotsOf } from '../store/slots.js';
 import { GroupQueryCache } from './groupQueryCache.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';

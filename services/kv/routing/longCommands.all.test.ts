@@ -1,11 +1,11 @@
 /** Commands and replies with more elements than a function call can take as arguments. */
 import { expect, it } from 'vitest';
-import { triesAll } from '../../../properties/evidence/testSupport/sampling.js';
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import type { OnOutcome } from '../../host/redis/commandPort.js';
+import { triesAll } from '../../../testSupport/sampling.js';
+import type { OnOutcome } from '../../platform/redis/commandPort.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
 import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { GroupsPort } from './groupsPort.js';

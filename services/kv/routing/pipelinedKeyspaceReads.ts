@@ -7,12 +7,12 @@
  * group redirects its batch, those commands run one after another instead.
  */
 
-import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { replyType } from '../../host/protocol/reply.js';
-import type { BatchRole, OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
-import { clipRanges, type Shards } from '../../sharding/shardable/shardRanges.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import type { BatchRole, OnOutcome, PortOutcome } from '../../platform/redis/commandPort.js';
+import { firstQueryOpcode } from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { replyType } from '../../platform/redis/protocol/reply.js';
+import { clipRanges, type Shards } from '../../platform/sharding/shardable/shardRanges.js';
+import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
 import { mayBeLogged, mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
 import { operation } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';

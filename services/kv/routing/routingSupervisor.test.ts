@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
-import { ok } from '../../host/protocol/reply.js';
-import type { OnOutcome } from '../../host/redis/commandPort.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import type { GroupAccess } from '../../platform/host/connections/hostedGroup.js';
+import type { OnOutcome } from '../../platform/redis/commandPort.js';
+import { ok } from '../../platform/redis/protocol/reply.js';
 import { RoutingSupervisor, type SupervisedEnvironment } from './routingSupervisor.js';
 
 type Start = (routing: SupervisedEnvironment, done: OnOutcome) => void;

@@ -9,8 +9,8 @@
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
-import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
+import type { GroupAccess } from '../../platform/host/connections/hostedGroup.js';
+import type { OnOutcome, PortOutcome } from '../../platform/redis/commandPort.js';
 
 /** How long pending requests may take to finish after an exception, in ms. */
 const graceMs = 1_000;

@@ -6,19 +6,26 @@
  * requests thus grows with the number of ranges, not with the number of slots.
  */
 
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../platform/redis/commandPort.js';
 import {
   CommandReader,
   commandFromFields,
   firstQueryOpcode,
-} from '../../host/protocol/commandEncoding.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, integer, nil, ok, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
+} from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import {
+  errorReply,
+  integer,
+  nil,
+  ok,
+  type Reply,
+  replyType,
+} from '../../platform/redis/protocol/reply.js';
+import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
+import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
+import type { ShardRequest } from '../../platform/sharding/shards/routing/shardRequest.js';
 import { replyBytesMax } from '../store/commands/command.js';
 import { operation } from '../store/kvCommand.js';
 import { rangeArguments, readRanges } from '../store/slotRanges.js';

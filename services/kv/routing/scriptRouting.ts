@@ -11,16 +11,16 @@
  */
 
 import { sha1Hex } from '../../../actors/basics/sha1.js';
+import type { OnOutcome, PortOutcome } from '../../platform/redis/commandPort.js';
 import {
   CommandReader,
   commandFromFields,
   commandHeaderBytes,
   encodeCommand,
-} from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { array, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
+} from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { array, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
 import { nestedCommandReader, unlessMalformed } from '../store/commands/commandTraits.js';
 import { noScript, scriptOpcode, shaLength } from '../store/commands/scriptCommands.js';
 import { sourceBytesMax } from '../store/groupState/scriptSources.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import type { PortOutcome } from '../../host/redis/commandPort.js';
+import type { PortOutcome } from '../../platform/redis/commandPort.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 

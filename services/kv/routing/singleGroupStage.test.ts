@@ -1,10 +1,10 @@
 /** The order of pipelined commands in a process that has not learned of the other groups yet. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { instrumentPort } from '../../host/redis/commandPort.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { instrumentPort } from '../../platform/redis/commandPort.js';
+import { keySlot } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
 

@@ -10,13 +10,13 @@
  */
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { HostedGroup } from '../../host/connections/hostedGroup.js';
-import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { replyType } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges.js';
+import type { HostedGroup } from '../../platform/host/connections/hostedGroup.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../platform/redis/commandPort.js';
+import { firstQueryOpcode } from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { replyType } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { type Shards, subtractRange } from '../../platform/sharding/shardable/shardRanges.js';
 import { scriptOpcode } from '../store/commands/scriptCommands.js';
 import { operation } from '../store/kvCommand.js';
 import { coversAllKeys } from '../store/slots.js';

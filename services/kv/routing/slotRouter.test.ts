@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { operation } from '../store/kvCommand.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 

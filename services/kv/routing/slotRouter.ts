@@ -1,16 +1,22 @@
 /** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
 import { supports } from '../../../actors/capabilities.js';
 import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
-import { commandFromFields, firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, type Reply, replyType } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
-import { ShardRouter, type ShardRouterOptions } from '../../sharding/shards/routing/shardRouter.js';
-import type { Batching } from '../../sharding/shards/routing/shardSequencer.js';
-import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+import type { PortOutcome, PortSuccess } from '../../platform/redis/commandPort.js';
+import {
+  commandFromFields,
+  firstQueryOpcode,
+} from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { errorReply, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
+import {
+  ShardRouter,
+  type ShardRouterOptions,
+} from '../../platform/sharding/shards/routing/shardRouter.js';
+import type { Batching } from '../../platform/sharding/shards/routing/shardSequencer.js';
+import type { ShardStatus } from '../../platform/sharding/shards/shardStatus.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { mayHaveLongReply } from '../store/commands/commandTraits.js';
 import { operation } from '../store/kvCommand.js';

@@ -1,12 +1,12 @@
 /** Dispatches each command or query to the routing component that handles its kind. */
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
-import { groupNamesOf, type HostedGroup } from '../../host/connections/hostedGroup.js';
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { crossSlot } from '../../host/protocol/errors.js';
-import type { GroupLogs, OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
-import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
+import { groupNamesOf, type HostedGroup } from '../../platform/host/connections/hostedGroup.js';
+import type { GroupLogs, OnOutcome, PortOutcome } from '../../platform/redis/commandPort.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { crossSlot } from '../../platform/redis/protocol/errors.js';
+import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
+import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
+import type { ShardRequest } from '../../platform/sharding/shards/routing/shardRequest.js';
 import { needsLevel4, onlyReads } from '../store/commands/commandTraits.js';
 import { operation } from '../store/kvCommand.js';
 import { rangeArguments } from '../store/slotRanges.js';

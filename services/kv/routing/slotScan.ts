@@ -4,14 +4,18 @@
  * the whole scan is returned exactly once, even if its slot migrates.
  */
 
-import { CommandReader, commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { array, bulkText, type Reply, replyType } from '../../host/protocol/reply.js';
-import type { OnOutcome, PortOutcome, PortSuccess } from '../../host/redis/commandPort.js';
-import { clipRanges, type ShardRange, type Shards } from '../../sharding/shardable/shardRanges.js';
-import type { RoutingTable } from '../../sharding/shards/routing/routingTable.js';
+import type { OnOutcome, PortOutcome, PortSuccess } from '../../platform/redis/commandPort.js';
+import { CommandReader, commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { array, bulkText, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
+import {
+  clipRanges,
+  type ShardRange,
+  type Shards,
+} from '../../platform/sharding/shardable/shardRanges.js';
+import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
 import { operation, scanFlag } from '../store/kvCommand.js';
 import { hashRangeOf, rangeArguments, readRanges, slotOfHash } from '../store/slotRanges.js';
 import { mergedResultOf, type SlotRouter } from './slotRouter.js';

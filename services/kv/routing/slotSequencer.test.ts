@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { CommandReader, encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { array, bulkText } from '../../host/protocol/reply.js';
-import type { PortOutcome } from '../../host/redis/commandPort.js';
-import type { ShardRequest } from '../../sharding/shards/routing/shardRequest.js';
-import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
+import type { PortOutcome } from '../../platform/redis/commandPort.js';
+import { CommandReader, encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { array, bulkText } from '../../platform/redis/protocol/reply.js';
+import type { ShardRequest } from '../../platform/sharding/shards/routing/shardRequest.js';
+import { ShardSequencer } from '../../platform/sharding/shards/routing/shardSequencer.js';
 import { operation } from '../store/kvCommand.js';
 import { storeBatching } from './slotRouter.js';
 

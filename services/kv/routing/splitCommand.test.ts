@@ -1,8 +1,8 @@
 /** The manual's table of cross-group commands must match `splitCommand`. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import type { Request } from '../../host/protocol/request.js';
-import type { RedisSession } from '../../host/redis/session.js';
+import type { Request } from '../../platform/redis/protocol/request.js';
+import type { RedisSession } from '../../platform/redis/session.js';
 import { redisCommands } from '../redis/commands/commandTable.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { splitCommand } from './splitCommand.js';

@@ -7,12 +7,20 @@ import {
   allocateCommand,
   CommandReader,
   commandHeaderBytes,
-} from '../../host/protocol/commandEncoding.js';
-import { FieldReader, fieldSize, putBytes, putField } from '../../host/protocol/fields.js';
-import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { array, integer, type Reply, replyType } from '../../host/protocol/reply.js';
-import { TransactionEncoder, type WatchedKey } from '../../host/protocol/transactionEncoder.js';
+} from '../../platform/redis/protocol/commandEncoding.js';
+import {
+  FieldReader,
+  fieldSize,
+  putBytes,
+  putField,
+} from '../../platform/redis/protocol/fields.js';
+import { keySlot, slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { array, integer, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
+import {
+  TransactionEncoder,
+  type WatchedKey,
+} from '../../platform/redis/protocol/transactionEncoder.js';
 import type { KeyPositions } from '../store/commands/command.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { getFlag, operation } from '../store/kvCommand.js';

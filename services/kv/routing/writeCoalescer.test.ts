@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import type { GroupAccess } from '../../platform/host/connections/hostedGroup.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
 import { operation } from '../store/kvCommand.js';
 import { plainReply, TestStore } from '../testSupport/testStore.fixture.js';
 import { WriteCoalescer } from './writeCoalescer.js';

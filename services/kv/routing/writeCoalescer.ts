@@ -5,9 +5,9 @@
  */
 import { supports } from '../../../actors/capabilities.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
-import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
-import type { OnOutcome } from '../../host/redis/commandPort.js';
+import type { GroupAccess } from '../../platform/host/connections/hostedGroup.js';
+import type { OnOutcome } from '../../platform/redis/commandPort.js';
+import { firstQueryOpcode } from '../../platform/redis/protocol/commandEncoding.js';
 import { mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
 import { storeBatching } from './slotRouter.js';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ProposedEntry } from '../../../machines/state/entry.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { groupStateMachine } from '../../host/group/groupStateMachine.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { groupStateMachine } from '../../platform/host/group/groupStateMachine.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { operation } from '../store/kvCommand.js';
 import { kvStateMachine } from '../store/kvStore.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';

@@ -12,8 +12,8 @@
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { capabilities } from '../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../machines/state/entry.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
+import type { GroupHooks } from '../../platform/host/group/groupStateMachine.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
 import { watchOutlook } from '../redis/watchPlacement.js';
 import { operation, versionsFlag } from '../store/kvCommand.js';
 import type { KvStateMachine } from '../store/kvStore.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { capabilities } from '../../../actors/capabilities.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import { encodeAdoption } from '../store/groupState/groupSettings.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../testSupport/testStore.fixture.js';

@@ -10,11 +10,11 @@
 
 import type { SlicedEntry } from '../../../actors/applying/slicing.js';
 import { supports } from '../../../actors/capabilities.js';
-import type { EntryEnvelope } from '../../host/group/groupStateMachine.js';
-import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import { withoutStamp } from '../../sharding/admin/identityStamp.js';
-import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
+import type { EntryEnvelope } from '../../platform/host/group/groupStateMachine.js';
+import { reservedOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { withoutStamp } from '../../platform/sharding/admin/identityStamp.js';
+import type { TransactionCommand } from '../../platform/sharding/transactions/transactionCommand.js';
 import {
   changesAtLevel5,
   hasLevel5Opcode,

@@ -1,10 +1,13 @@
 /** Key watches on one server, whose entries and ticks the test controls. */
 import { describe, expect, it } from 'vitest';
 import type { Status } from '../../../actors/observing/status.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import {
+  type GroupStateMachine,
+  groupStateMachine,
+} from '../../platform/host/group/groupStateMachine.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { encodeKeyStateQuery, encodeKeyWatch } from '../store/commands/keyState.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';

@@ -14,11 +14,11 @@
 import { finalVersion, VersionedWatches } from '../../../actors/applying/versionedWatches.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
-import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
-import { keyHash } from '../../host/protocol/keySlot.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { nil, type Reply, statusReply } from '../../host/protocol/reply.js';
+import type { GroupHooks } from '../../platform/host/group/groupStateMachine.js';
+import { reservedOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
+import { keyHash } from '../../platform/redis/protocol/keySlot.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { nil, type Reply, statusReply } from '../../platform/redis/protocol/reply.js';
 import {
   decodeKeyWatch,
   encodeKeyStateQuery,

@@ -1,11 +1,13 @@
-/** Encodes the requests of shard administration (`../../sharding/admin/`) for the store. */
+/**
+ * Encodes the requests of shard administration (`../../platform/sharding/admin/`) for the store.
+ */
 
-import { errorTextOf } from '../../host/connections/commandOutcome.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { AdminCodec } from '../../sharding/admin/storeAccess.js';
+import { errorTextOf } from '../../platform/host/connections/commandOutcome.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { AdminCodec } from '../../platform/sharding/admin/storeAccess.js';
 import { operation } from '../store/kvCommand.js';
 import { decodeSizes, encodeSizesQuery } from '../store/slotSizes.js';
 

@@ -1,9 +1,9 @@
 /** The store on the Redis port of a process: each command goes to the group of its keys. */
 
-import type { GroupAccess } from '../../host/connections/hostedGroup.js';
-import type { ServiceFrontEnd } from '../../host/groupService.js';
-import type { RedisServiceHost } from '../../host/redis/redisServer.js';
-import type { CommandTraits } from '../../host/redis/session.js';
+import type { GroupAccess } from '../../platform/host/connections/hostedGroup.js';
+import type { ServiceFrontEnd } from '../../platform/host/groupService.js';
+import type { RedisServiceHost } from '../../platform/redis/redisServer.js';
+import type { CommandTraits } from '../../platform/redis/session.js';
 import { Waiters } from '../redis/blocking/waiters.js';
 import { findCommand } from '../redis/commands/commandTable.js';
 import { busyErrorFor } from '../redis/commands/scriptCommands.js';

@@ -1,14 +1,14 @@
 /** The key-value store as the service of a process's groups. */
 
-import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
-import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
-import { decodeHealth, encodeHealthQuery } from '../../host/protocol/groupHealth.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import { workMeter } from '../../host/protocol/workMeter.js';
-import { groupNumber } from '../../sharding/admin/groupName.js';
-import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
-import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
-import { sharded } from '../../sharding/shards/sharded.js';
+import type { GroupService, GroupStore, GroupStoreHost } from '../../platform/host/groupService.js';
+import { reservedOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
+import { decodeHealth, encodeHealthQuery } from '../../platform/redis/protocol/groupHealth.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { workMeter } from '../../platform/redis/protocol/workMeter.js';
+import { groupNumber } from '../../platform/sharding/admin/groupName.js';
+import { rangeContaining, type Shards } from '../../platform/sharding/shardable/shardRanges.js';
+import type { ProbeDestination } from '../../platform/sharding/shards/moves/destinations.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
 import { isClientWrite, requestKindOf } from '../store/commands/commandTraits.js';
 import { describeStoreCommand } from '../store/describeCommand.js';
 import { defaultEntryLimits, type EntryLimits } from '../store/entryLimits.js';

@@ -3,7 +3,7 @@ import { supports } from '../../../actors/capabilities.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { type ProposedEntry, proposal } from '../../../machines/state/entry.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
+import type { GroupHooks } from '../../platform/host/group/groupStateMachine.js';
 import { encodeAdoption } from '../store/groupState/groupSettings.js';
 import type { LimitedStore } from '../store/kvStore.js';
 

@@ -1,11 +1,14 @@
 /** Pub/sub from the bytes of a connection to the feed and back, with two processes and one log. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import { workMeter } from '../../host/protocol/workMeter.js';
-import type { CommandPort, OnOutcome } from '../../host/redis/commandPort.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { slow } from '../../../testSupport/sampling.js';
+import {
+  type GroupStateMachine,
+  groupStateMachine,
+} from '../../platform/host/group/groupStateMachine.js';
+import type { CommandPort, OnOutcome } from '../../platform/redis/commandPort.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import { workMeter } from '../../platform/redis/protocol/workMeter.js';
 import { PubSub } from '../redis/pubSub/pubSub.js';
 import type { StoreEvent } from '../store/commands/storeEvent.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';

@@ -6,8 +6,8 @@
  * therefore continue at any server from the position that it has reached.
  */
 import { finalVersion, VersionedWatches } from '../../../actors/applying/versionedWatches.js';
-import type { GroupHooks } from '../../host/group/groupStateMachine.js';
-import type { Reply } from '../../host/protocol/reply.js';
+import type { GroupHooks } from '../../platform/host/group/groupStateMachine.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
 import type { StoreEvent } from '../store/commands/storeEvent.js';
 import type { KvStateMachine } from '../store/kvStore.js';
 import {

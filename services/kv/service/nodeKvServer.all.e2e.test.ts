@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import type { KvServer } from '../../host/hostProcess.js';
-import { foundKvServer, groupFolder } from '../../host/nodeDataFolder.js';
-import type { KvServerOptions } from '../../host/serverOptions.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import type { KvServer } from '../../platform/host/hostProcess.js';
+import { foundKvServer, groupFolder } from '../../platform/host/nodeDataFolder.js';
+import type { KvServerOptions } from '../../platform/host/serverOptions.js';
 import { kvServer } from './nodeKvServer.js';
 
 const names = ['main', 'main/2'];

@@ -1,10 +1,10 @@
 /** Runs a key-value process on Node's sockets, disks and clocks. */
 
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
-import { HostProcess, type KvServer } from '../../host/hostProcess.js';
-import { nodePlatform } from '../../host/nodePlatform.js';
-import { assertNoOpenPort } from '../../host/openPorts.js';
-import type { KvServerOptions } from '../../host/serverOptions.js';
+import { HostProcess, type KvServer } from '../../platform/host/hostProcess.js';
+import { nodePlatform } from '../../platform/host/nodePlatform.js';
+import { assertNoOpenPort } from '../../platform/host/openPorts.js';
+import type { KvServerOptions } from '../../platform/host/serverOptions.js';
 import { kvService } from './kvService.js';
 
 const knownKvServerOptions: KnownOptions<KvServerOptions> = {

@@ -4,7 +4,7 @@
  */
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { RunningScript, ScriptOutcome } from '../../host/redis/commandPort.js';
+import type { RunningScript, ScriptOutcome } from '../../platform/redis/commandPort.js';
 import type { ScriptProgress } from '../store/commands/execution.js';
 import type { LimitedStore } from '../store/kvStore.js';
 

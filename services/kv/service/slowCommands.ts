@@ -7,9 +7,9 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import type { SlowLog } from '../../host/redis/slowLog.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import type { SlowLog } from '../../platform/redis/slowLog.js';
 import { describeStoreCommand, wordsOf } from '../store/describeCommand.js';
 import type { LimitedStore } from '../store/kvStore.js';
 

@@ -3,8 +3,8 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { playKv } from '../../../properties/services/kv/playKv.js';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { ShardSequencer } from '../../platform/sharding/shards/routing/shardSequencer.js';
 
 const framesMax = 25;
 const root = new URL('../../..', import.meta.url).pathname;

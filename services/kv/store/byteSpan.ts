@@ -1,5 +1,5 @@
 /** Byte ranges that avoid the cost of `subarray`, and their lexicographic comparison. */
-import { chargeScan } from '../../host/protocol/workMeter.js';
+import { chargeScan } from '../../platform/redis/protocol/workMeter.js';
 
 /** A temporary view of `bytes[start, end)`. The receiver must not keep a reference to it. */
 export interface ByteSpan {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import { describeStoreCommand } from './describeCommand.js';
 import { operation } from './kvCommand.js';
 

@@ -1,9 +1,9 @@
 /** Names a logged command and its keys, for the operator. */
 import { oneLine, quoted } from '../../../actors/basics/sanitizeText.js';
 import { sha1Hex } from '../../../actors/basics/sha1.js';
-import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { reservedOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import type { Arguments } from './commands/arguments.js';
 import { keyIndexes } from './commands/command.js';
 import { operationsByOpcode, storeCommands } from './commands/commandTable.js';

@@ -1,10 +1,10 @@
 /** Checks entries that carry limits, through the path that a leader and its applier take. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { TransactionCommand } from '../../platform/sharding/transactions/transactionCommand.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../testSupport/testStore.fixture.js';
 import { defaultEntryLimits, encodeLimited } from './entryLimits.js';

@@ -10,13 +10,13 @@
  * a group has adopted feature level 6, a zero and the four limits of that level precede the three.
  */
 
-import { allocateCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
+import { allocateCommand, reservedOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
 import {
   FieldReader,
   MalformedDataError,
   putVarint,
   varintSize,
-} from '../../host/protocol/fields.js';
+} from '../../platform/redis/protocol/fields.js';
 
 export interface EntryLimits {
   /** The most steps of one command, script or transaction; see `workMeter.ts`. */

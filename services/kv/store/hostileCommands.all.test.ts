@@ -5,8 +5,8 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { latin1 } from '../../host/protocol/latin1.js';
-import type { Reply } from '../../host/protocol/reply.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
 import {
   fillWithHostileData,
   hostileCallsOf,

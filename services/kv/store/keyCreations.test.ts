@@ -1,9 +1,9 @@
 /** WATCH of a missing key, in the store: snapshots, slot moves and logs of earlier releases. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
 import { formatReply } from '../testSupport/formatReply.fixture.js';
 import { operation } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';

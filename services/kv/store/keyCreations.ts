@@ -15,8 +15,8 @@
  */
 
 import { fnvOfBytes } from '../../../actors/wire/fnv.js';
-import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { keySlot, slotCount } from '../../platform/redis/protocol/keySlot.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import type { ByteSpan } from './record.js';
 import { structureLimits } from './structureLimits.js';
 

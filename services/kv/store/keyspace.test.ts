@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { hashCount } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { hashCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { Keyspace } from './keyspace.js';
 
 const span = (text: string) => {

@@ -8,8 +8,13 @@
  * is modified. Unused views are garbage-collected.
  */
 
-import { keyHash } from '../../host/protocol/keySlot.js';
-import { charge, chargeAllocation, chargeCopy, chargeScan } from '../../host/protocol/workMeter.js';
+import { keyHash } from '../../platform/redis/protocol/keySlot.js';
+import {
+  charge,
+  chargeAllocation,
+  chargeCopy,
+  chargeScan,
+} from '../../platform/redis/protocol/workMeter.js';
 import { joinRecord, PartialCollection } from './collections/fragments.js';
 import { ExpiryQueue } from './expiryQueue.js';
 import { emptyGroupState, type GroupState, heldBytesOf } from './groupState/groupState.js';

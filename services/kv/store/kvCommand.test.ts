@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { allocateCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { allocateCommand, reservedOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import { operation } from './kvCommand.js';
 
 describe('opcodes', () => {

@@ -1,5 +1,5 @@
 /** The opcodes and flags of the store's commands. None may be reused: old logs contain them. */
-import { transactionOpcodes } from '../../host/protocol/commandEncoding.js';
+import { transactionOpcodes } from '../../platform/redis/protocol/commandEncoding.js';
 
 /**
  * The opcodes of the commands that the front end parses. Each comment lists the fields. Opcodes

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from './kvStore.js';
 

@@ -15,8 +15,12 @@
  * the format is 5 or 6, so that an earlier release asks for a newer one.
  */
 import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
-import { FieldReader, MalformedDataError, putVarint } from '../../host/protocol/fields.js';
-import { IncomingBytes } from '../../host/protocol/incomingBytes.js';
+import {
+  FieldReader,
+  MalformedDataError,
+  putVarint,
+} from '../../platform/redis/protocol/fields.js';
+import { IncomingBytes } from '../../platform/redis/protocol/incomingBytes.js';
 import { Fragment } from './collections/fragments.js';
 import { GroupStateReader, groupStateFrames, isEmptyGroupState } from './groupState/groupState.js';
 import { KeyCreations } from './keyCreations.js';

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { commandFromFields, encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { commandFromFields, encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { bytesCodec, type KvStateMachine, kvStateMachine } from './kvStore.js';
 

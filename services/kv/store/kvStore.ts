@@ -5,7 +5,7 @@
  * Commands:
  * - `kvCommand.ts` defines opcodes and their encoding, `transactionEncoder.ts` that of EXEC.
  * - `commands/commandTable.ts` has one record for each command.
- * - `../../host/protocol/` has the reply encoding, which the Redis front end shares.
+ * - `../../platform/redis/protocol/` has the reply encoding, which the Redis front end shares.
  *
  * Data structure, a shallow copy-on-write tree sorted by key hash (`keySlot.ts`):
  * - `keyspace.ts` is the root: 1,024 regions (`region.ts`) of 16 Redis Cluster slots each.
@@ -16,8 +16,8 @@
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
  *
- * All work is metered (`../../host/protocol/workMeter.ts`). An entry whose work may exceed a
- * multiple of its size carries limits (`entryLimits.ts`), and is rolled back beyond them
+ * All work is metered (`../../platform/redis/protocol/workMeter.ts`). An entry whose work may
+ * exceed a multiple of its size carries limits (`entryLimits.ts`), and is rolled back beyond them
  * (`commands/budget.ts`).
  *
  * Long work runs in slices (`storeSlicing.ts`): a read on a frozen view, and a log entry in advance
@@ -43,10 +43,10 @@ import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import { capabilities, supports } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import type { Shardable } from '../../sharding/shardable/shardable.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import type { Shardable } from '../../platform/sharding/shardable/shardable.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import { versionsPerGroup } from './commands/command.js';
 import {
   featureLevelTests,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { Leaf } from './leaf.js';
 import { type ByteSpan, noExpiry } from './record.js';
 

@@ -1,9 +1,16 @@
 /** Encodes the long poll by which a process fetches pub/sub messages, and the group's response. */
 
-import { CommandReader, commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { array, bulk, integer, nil, type Reply, replyType } from '../../host/protocol/reply.js';
+import { CommandReader, commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import {
+  array,
+  bulk,
+  integer,
+  nil,
+  type Reply,
+  replyType,
+} from '../../platform/redis/protocol/reply.js';
 
 /** The opcode of the poll. `../service/messageFeed.ts` handles it, not the store. */
 export const pollOpcode = 249;

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { MalformedDataError } from '../../host/protocol/fields.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { MalformedDataError } from '../../platform/redis/protocol/fields.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { Keyspace } from './keyspace.js';
 import { writeKvSnapshot } from './kvSnapshot.js';
 import { noExpiry } from './record.js';

@@ -12,8 +12,8 @@ import {
   putVarint,
   varintEnd,
   varintSize,
-} from '../../host/protocol/fields.js';
-import { keyHash } from '../../host/protocol/keySlot.js';
+} from '../../platform/redis/protocol/fields.js';
+import { keyHash } from '../../platform/redis/protocol/keySlot.js';
 import { isGroupRecord } from './collections/stream.js';
 import { blockBytesMax } from './collections/treeNodes.js';
 import { type ByteSpan, isRecordType, RecordReader, readValue, valueType } from './record.js';

@@ -14,8 +14,8 @@
  * learn of the entry first (`Slicing.prepare`).
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
-import { ok, type Reply } from '../../host/protocol/reply.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { ok, type Reply } from '../../platform/redis/protocol/reply.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import { Execution, type ExecutionOptions, type ScriptProgress } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { areSameLimits, type EntryLimits } from './entryLimits.js';

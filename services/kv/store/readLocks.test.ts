@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import { LimitedStore } from '../testSupport/limitedStore.fixture.js';
 
 it('a read lock blocks the queries of expiring keys, and no others', () => {

@@ -16,8 +16,8 @@ import {
   putVarint,
   varintEnd,
   varintSize,
-} from '../../host/protocol/fields.js';
-import { type Reply, replyType } from '../../host/protocol/reply.js';
+} from '../../platform/redis/protocol/fields.js';
+import { type Reply, replyType } from '../../platform/redis/protocol/reply.js';
 import { type ByteSpan, compareBytes } from './byteSpan.js';
 import type { Sequence } from './collections/sequence.js';
 

@@ -7,8 +7,8 @@
  * update its offsets.
  */
 
-import { FieldReader } from '../../host/protocol/fields.js';
-import { replyType } from '../../host/protocol/reply.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { replyType } from '../../platform/redis/protocol/reply.js';
 import type { LeafKeys } from './leafKeys.js';
 import {
   type ByteSpan,

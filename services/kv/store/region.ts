@@ -2,7 +2,7 @@
  * A region of the keyspace: the sorted leaves for a fixed range of hashes. The number of leaves
  * grows with the number of keys, even if a hash tag puts them all in one slot.
  */
-import { hashCount } from '../../host/protocol/keySlot.js';
+import { hashCount } from '../../platform/redis/protocol/keySlot.js';
 import type { Leaf } from './leaf.js';
 
 export const regionCount = 1024;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { keySlot, slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
 import { operation } from './kvCommand.js';
 import { kvStateMachine, shardableKvStateMachine } from './kvStore.js';
 import { hashRangeOf } from './slotRanges.js';

@@ -1,10 +1,10 @@
 /** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
 
-import type { CommandReader } from '../../host/protocol/commandEncoding.js';
-import { hashCount, slotCount } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { charge } from '../../host/protocol/workMeter.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import type { CommandReader } from '../../platform/redis/protocol/commandEncoding.js';
+import { hashCount, slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { charge } from '../../platform/redis/protocol/workMeter.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import type { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
 import type { ByteSpan } from './record.js';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { keySlot } from '../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { errorReply } from '../../host/protocol/reply.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { keySlot } from '../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { errorReply } from '../../platform/redis/protocol/reply.js';
 import { operation } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
 import { decodeSizes, encodeSizesQuery } from './slotSizes.js';

@@ -1,10 +1,10 @@
 /** Measures the data in slot ranges. Rebalancing and the memory limit use these sizes. */
 
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { type Reply, replyType } from '../../host/protocol/reply.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { type Reply, replyType } from '../../platform/redis/protocol/reply.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import type { Keyspace } from './keyspace.js';
 import { operation } from './kvCommand.js';
 import { hashRangeOf, rangeArguments } from './slotRanges.js';

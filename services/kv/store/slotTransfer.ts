@@ -6,9 +6,9 @@ import {
   putField,
   putVarint,
   varintSize,
-} from '../../host/protocol/fields.js';
-import type { ShardPiece } from '../../sharding/shardable/shardable.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
+} from '../../platform/redis/protocol/fields.js';
+import type { ShardPiece } from '../../platform/sharding/shardable/shardable.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import { compareBytes } from './byteSpan.js';
 import { sequenceOf } from './collections/collection.js';
 import { Fragment } from './collections/fragments.js';

@@ -3,12 +3,15 @@
  * finds the slots that a command touches, and encodes redirects.
  */
 
-import { CommandReader, commandHeaderBytes } from '../../host/protocol/commandEncoding.js';
-import { fieldEnd, MalformedDataError, varintEnd } from '../../host/protocol/fields.js';
-import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { errorReply, mayBeRedirect, type Reply } from '../../host/protocol/reply.js';
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
+import {
+  CommandReader,
+  commandHeaderBytes,
+} from '../../platform/redis/protocol/commandEncoding.js';
+import { fieldEnd, MalformedDataError, varintEnd } from '../../platform/redis/protocol/fields.js';
+import { keySlot, slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { errorReply, mayBeRedirect, type Reply } from '../../platform/redis/protocol/reply.js';
+import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
 import { allArgumentsKeys, keyIndexes, keysAndValues, oneKey } from './commands/command.js';
 import { operationsByOpcode } from './commands/commandTable.js';
 import { argumentsOf, nestedCommandReader, slotScopeOf } from './commands/commandTraits.js';

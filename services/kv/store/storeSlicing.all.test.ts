@@ -4,13 +4,13 @@
  */
 import { describe, expect, it } from 'vitest';
 import { finishSteps, type Slicing } from '../../../actors/applying/slicing.js';
-import { commandFromFields } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
-import type { ShardOrder } from '../../sharding/shards/controlCommands.js';
-import { sharded } from '../../sharding/shards/sharded.js';
-import type { TransactionCommand } from '../../sharding/transactions/transactionCommand.js';
+import { commandFromFields } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
+import type { ShardOrder } from '../../platform/sharding/shards/controlCommands.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
+import type { TransactionCommand } from '../../platform/sharding/transactions/transactionCommand.js';
 import { operation, setFlag } from './kvCommand.js';
 import { shardableKvStateMachine } from './kvStore.js';
 

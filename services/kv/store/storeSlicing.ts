@@ -1,8 +1,8 @@
 /** Decides which log entries and reads take so long that they run in time slices. */
 
 import type { Steps } from '../../../actors/applying/slicing.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import type { ShardSlicing } from '../../sharding/shardable/shardSlicing.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import type { ShardSlicing } from '../../platform/sharding/shardable/shardSlicing.js';
 import { mayExceedLimits, onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
 import { startQuery } from './commands/execution.js';
 import type { EntryLimits } from './entryLimits.js';

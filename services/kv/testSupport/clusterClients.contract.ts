@@ -5,8 +5,8 @@
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
-import { hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../../properties/evidence/testSupport/programs.js';
+import { hangTimeoutMs } from '../../../testSupport/eventually.js';
+import { needs } from '../../../testSupport/programs.js';
 import { runTool } from './redisTools.fixture.js';
 
 type Call = (...words: readonly [string, string, ...string[]]) => Promise<unknown>;

@@ -3,9 +3,9 @@
  * machine with a manual clock.
  */
 import { describe, expect, it } from 'vitest';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import type { CommandPort, PortOutcome } from '../../host/redis/commandPort.js';
+import type { CommandPort, PortOutcome } from '../../platform/redis/commandPort.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
 import { operation, setFlag } from '../store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../store/kvStore.js';
 

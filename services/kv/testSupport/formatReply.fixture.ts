@@ -1,7 +1,7 @@
 /** Formats replies for assertions. */
 
-import { FieldReader } from '../../host/protocol/fields.js';
-import type { Reply } from '../../host/protocol/reply.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
 
 /** Returns a reply as text, with the elements of an array in brackets. */
 export function formatReply(reply: Reply): string {

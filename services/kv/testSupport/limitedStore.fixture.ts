@@ -1,13 +1,19 @@
 /** A group's state machine that tests drive as a leader and its applier do, with entry limits. */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import { capabilities } from '../../../actors/capabilities.js';
-import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
-import { commandFromFields, firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
-import type { Reply } from '../../host/protocol/reply.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
-import { workMeter } from '../../host/protocol/workMeter.js';
-import { sharded } from '../../sharding/shards/sharded.js';
+import {
+  type GroupStateMachine,
+  groupStateMachine,
+} from '../../platform/host/group/groupStateMachine.js';
+import {
+  commandFromFields,
+  firstQueryOpcode,
+} from '../../platform/redis/protocol/commandEncoding.js';
+import type { Reply } from '../../platform/redis/protocol/reply.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import { TransactionEncoder } from '../../platform/redis/protocol/transactionEncoder.js';
+import { workMeter } from '../../platform/redis/protocol/workMeter.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
 import { EntryLimiter } from '../service/entryLimiter.js';
 import type { EntryLimits } from '../store/entryLimits.js';
 import { operation } from '../store/kvCommand.js';

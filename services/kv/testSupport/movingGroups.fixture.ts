@@ -4,23 +4,26 @@
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import type { GroupAccess, HostedGroup } from '../../host/connections/hostedGroup.js';
-import { encodeCommand } from '../../host/protocol/commandEncoding.js';
-import { slotCount } from '../../host/protocol/keySlot.js';
-import { slotCodec } from '../../host/protocol/slotCodec.js';
-import type { OnOutcome } from '../../host/redis/commandPort.js';
-import type { ShardObjection } from '../../sharding/shardable/shardable.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import type { GroupAccess, HostedGroup } from '../../platform/host/connections/hostedGroup.js';
+import type { OnOutcome } from '../../platform/redis/commandPort.js';
+import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
+import { slotCount } from '../../platform/redis/protocol/keySlot.js';
+import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
+import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
 import {
   coalesceRanges,
   overlap,
   type ShardRange,
   type Shards,
   subtractRange,
-} from '../../sharding/shardable/shardRanges.js';
-import { type ShardConfiguration, unplanned } from '../../sharding/shards/shardConfiguration.js';
-import type { OpenMove, ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { ShardTransactions } from '../../sharding/transactions/shardTransactions.js';
+} from '../../platform/sharding/shardable/shardRanges.js';
+import {
+  type ShardConfiguration,
+  unplanned,
+} from '../../platform/sharding/shards/shardConfiguration.js';
+import type { OpenMove, ShardStatus } from '../../platform/sharding/shards/shardStatus.js';
+import { ShardTransactions } from '../../platform/sharding/transactions/shardTransactions.js';
 import { GroupsPort } from '../routing/groupsPort.js';
 import { operation } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';

@@ -1,8 +1,8 @@
 /** Runs scripts without a store, for the engine's tests. */
 
 import { sha1Hex } from '../../../actors/basics/sha1.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { bulk } from '../../host/protocol/reply.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { bulk } from '../../platform/redis/protocol/reply.js';
 import { compileScript, runScript, type ScriptHost, type ScriptOutcome } from '../lua/engine.js';
 
 /** A host that answers every command with its last word, as ECHO does. */

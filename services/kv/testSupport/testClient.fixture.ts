@@ -4,19 +4,22 @@
  */
 
 import { createHash } from 'node:crypto';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
-import { AccessControl, type AccessControlOptions } from '../../host/redis/access/accessControl.js';
-import { loadRedisUsers } from '../../host/redis/checkRedisAuth.js';
-import { ClientMemory } from '../../host/redis/clientMemory.js';
-import type { CommandPort } from '../../host/redis/commandPort.js';
-import { CommandStats } from '../../host/redis/commandStats.js';
-import { type ConnectionOutput, RedisConnection } from '../../host/redis/connection.js';
-import { ErrorCounts } from '../../host/redis/errorCounts.js';
-import { defaultRedisLimits, type RedisLimits } from '../../host/redis/limits.js';
-import { ReplyWriter } from '../../host/redis/respReply.js';
-import { type ClientState, type FrontEnd, zeroTotals } from '../../host/redis/session.js';
-import { ConfigSettings } from '../../host/redis/settings.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import {
+  AccessControl,
+  type AccessControlOptions,
+} from '../../platform/redis/access/accessControl.js';
+import { loadRedisUsers } from '../../platform/redis/checkRedisAuth.js';
+import { ClientMemory } from '../../platform/redis/clientMemory.js';
+import type { CommandPort } from '../../platform/redis/commandPort.js';
+import { CommandStats } from '../../platform/redis/commandStats.js';
+import { type ConnectionOutput, RedisConnection } from '../../platform/redis/connection.js';
+import { ErrorCounts } from '../../platform/redis/errorCounts.js';
+import { defaultRedisLimits, type RedisLimits } from '../../platform/redis/limits.js';
+import { latin1, latin1Bytes } from '../../platform/redis/protocol/latin1.js';
+import { ReplyWriter } from '../../platform/redis/respReply.js';
+import { type ClientState, type FrontEnd, zeroTotals } from '../../platform/redis/session.js';
+import { ConfigSettings } from '../../platform/redis/settings.js';
 import { kvRedisService } from '../service/kvFrontEnd.js';
 
 export interface FrontEndOptions {

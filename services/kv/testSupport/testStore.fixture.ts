@@ -1,12 +1,12 @@
 /** A store that tests drive with commands as a client would type them. */
 
-import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
-import { hasArity } from '../../host/protocol/commandInfo.js';
-import type { Caller, Encoded } from '../../host/protocol/encodedCommand.js';
-import { wrongArity } from '../../host/protocol/errors.js';
-import { FieldReader } from '../../host/protocol/fields.js';
-import { latin1 } from '../../host/protocol/latin1.js';
-import { type Reply, replyType } from '../../host/protocol/reply.js';
+import { firstQueryOpcode } from '../../platform/redis/protocol/commandEncoding.js';
+import { hasArity } from '../../platform/redis/protocol/commandInfo.js';
+import type { Caller, Encoded } from '../../platform/redis/protocol/encodedCommand.js';
+import { wrongArity } from '../../platform/redis/protocol/errors.js';
+import { FieldReader } from '../../platform/redis/protocol/fields.js';
+import { latin1 } from '../../platform/redis/protocol/latin1.js';
+import { type Reply, replyType } from '../../platform/redis/protocol/reply.js';
 import { Arguments } from '../store/commands/arguments.js';
 import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';

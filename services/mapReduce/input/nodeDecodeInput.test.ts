@@ -1,8 +1,8 @@
 import zlib, { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { needs } from '../../../properties/evidence/testSupport/programs.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { needs } from '../../../testSupport/programs.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { toPlainUtf8 } from './nodeDecodeInput.js';
 
 /** Feeds the bytes in chunks of the given size. */

@@ -1,7 +1,7 @@
 /** Tests the transitions of the job statechart. */
 
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { TestJob } from '../testSupport/testJob.fixture.js';
 import { failureMessage } from './jobFailures.js';
 

@@ -1,7 +1,7 @@
 /** Tests retries of failed tasks and the skipping of bad records. */
 
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { TestJob } from '../testSupport/testJob.fixture.js';
 import { assignmentOf } from '../worker.js';
 import { failureMessage, skippedMax } from './jobFailures.js';

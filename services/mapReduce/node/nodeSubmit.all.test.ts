@@ -5,7 +5,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import { replicate } from '../../replicated/replicate.js';
 import type { Assignment } from '../job/assignment.js';

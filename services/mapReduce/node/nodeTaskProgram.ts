@@ -5,7 +5,7 @@
 
 import process from 'node:process';
 import { errorMessageOf } from '../../../actors/raftError.js';
-import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
+import { addErrorLocation } from '../../platform/loading/nodeErrorLocation.js';
 import { type Assignment, PermanentFailure, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import {
   type CgroupFileReader,
   lowestCgroupLimit,
-} from '../../operations/memory/nodeCgroupLimits.js';
+} from '../../platform/operations/memory/nodeCgroupLimits.js';
 
 /** The most workers that one command or call may start. Each process needs its own memory. */
 export const workersMax = 256;

@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { oneLine } from '../../../actors/basics/sanitizeText.js';
-import { inheritedFlags } from '../../loading/nodeInheritedFlags.js';
+import { inheritedFlags } from '../../platform/loading/nodeInheritedFlags.js';
 import { PermanentFailure, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CrashNoteFile } from '../tasks/nodeCrashNote.js';

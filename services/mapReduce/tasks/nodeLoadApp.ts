@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { errorMessageOf } from '../../../actors/raftError.js';
-import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
-import { importModule } from '../../loading/nodeImportModule.js';
+import { addErrorLocation } from '../../platform/loading/nodeErrorLocation.js';
+import { importModule } from '../../platform/loading/nodeImportModule.js';
 import { type MakeApp, type MapReduceApp, type Parameters, validateApp } from '../job/app.js';
 
 export const builtInApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
@@ -63,6 +63,6 @@ function createApp(app: string, factory: MakeApp, parameters: Parameters): MapRe
 }
 
 async function loadErrorMessage(app: string, cause: unknown): Promise<string> {
-  const { describeLoadError } = await import('../../loading/nodeLoadError.js');
+  const { describeLoadError } = await import('../../platform/loading/nodeLoadError.js');
   return `the app ${app} cannot be loaded: ${describeLoadError(app, cause)}`;
 }

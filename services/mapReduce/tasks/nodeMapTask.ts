@@ -4,7 +4,7 @@ import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { errorMessageOf } from '../../../actors/raftError.js';
-import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
+import { addErrorLocation } from '../../platform/loading/nodeErrorLocation.js';
 import type { MapReduceApp } from '../job/app.js';
 import { type Assignment, PermanentFailure, RecordFailure } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';

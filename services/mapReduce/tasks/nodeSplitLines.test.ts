@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { linesOf } from '../job/app.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CurrentRecord } from './currentRecord.js';

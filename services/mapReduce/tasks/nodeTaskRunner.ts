@@ -1,6 +1,6 @@
 /** Runs one job's map, reduce and publish tasks on the file system. */
 
-import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
+import { addErrorLocation } from '../../platform/loading/nodeErrorLocation.js';
 import { withInputCheck } from '../input/nodeInputCheck.js';
 import type { Assignment, Perform } from '../job/assignment.js';
 import { PermanentFailure, RecordFailure } from '../job/assignment.js';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { unicodeText } from '../../../properties/evidence/testSupport/unicodeText.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { unicodeText } from '../../../testSupport/unicodeText.js';
 import { ValueChains } from './offHeapValues.js';
 
 /** Keys and values in insertion order. */

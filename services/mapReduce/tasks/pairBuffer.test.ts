@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { unicodeText } from '../../../properties/evidence/testSupport/unicodeText.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { unicodeText } from '../../../testSupport/unicodeText.js';
 import type { Json, MapReduceApp } from '../job/app.js';
 import { hashPartition, PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, valuesOf } from './pairLine.js';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { unicodeText } from '../../../properties/evidence/testSupport/unicodeText.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { unicodeText } from '../../../testSupport/unicodeText.js';
 import { keyOrder, outputLines, pairLine, parsePairLine, valuesOf } from './pairLine.js';
 
 describe('a pair as a line', () => {

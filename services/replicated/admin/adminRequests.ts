@@ -10,7 +10,7 @@ import {
   type AdminPageRequest,
   type InstanceName,
   instanceConditions,
-} from '../../operations/admin/actorAdmin.js';
+} from '../../platform/operations/admin/actorAdmin.js';
 import type { InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { commandLimits, resolveAddress, unpackEvent } from '../model/state/instanceCommand.js';
 import { assertKnownStates } from '../reads/listing/knownStates.js';

@@ -5,12 +5,8 @@
  */
 
 import { RaftError } from '../../../actors/raftError.js';
-import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-  outcomeOf,
-} from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../testSupport/runs/dice.js';
+import { check, checkEqual, outcomeOf } from '../../../testSupport/runs/programChecks.js';
 import {
   type ActorAdmin,
   type AdminFilter,
@@ -21,7 +17,7 @@ import {
   type RepairOperation,
   type RepairResult,
   repairOperations,
-} from '../../operations/admin/actorAdmin.js';
+} from '../../platform/operations/admin/actorAdmin.js';
 import { type HistoryOptions } from '../log/applying/historyRecorder.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { clipEvent } from '../reads/listing/instanceSummary.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';

@@ -33,7 +33,7 @@ import {
   type RepairRequest,
   type RepairResult,
   type WorkerSummary,
-} from '../../operations/admin/actorAdmin.js';
+} from '../../platform/operations/admin/actorAdmin.js';
 import { awaitCatchUp } from '../client/awaitCatchUp.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import { decodeCursor, encodeCursor } from '../client/listCursor.js';

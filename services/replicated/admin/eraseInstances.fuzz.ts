@@ -7,12 +7,9 @@
 
 import { RaftError } from '../../../actors/raftError.js';
 import { filledArray } from '../../../machines/basics/arrays.js';
-import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  checkEqual,
-  outcomeOf,
-} from '../../../properties/evidence/testSupport/runs/programChecks.js';
-import { VirtualTime } from '../../../properties/evidence/testSupport/virtualTime.js';
+import { type Dice } from '../../../testSupport/runs/dice.js';
+import { checkEqual, outcomeOf } from '../../../testSupport/runs/programChecks.js';
+import { VirtualTime } from '../../../testSupport/virtualTime.js';
 import { type ActorConnection } from '../client/followChanges.js';
 import { shardCount } from '../model/state/shardMapping.js';
 import { erasureLimits } from './awaitPurge.js';

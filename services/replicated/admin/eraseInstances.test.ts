@@ -1,17 +1,17 @@
 /** Tests the obstacles to an erasure, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import {
   filesWithSecret,
   secret,
   user,
-} from '../../../properties/evidence/testSupport/searches/cluster/workloads/operations/erasure.js';
-import { VirtualTime } from '../../../properties/evidence/testSupport/virtualTime.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
-import type { EraseRequest } from '../../operations/admin/actorAdmin.js';
-import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
+} from '../../../properties/evidence/searches/cluster/workloads/operations/erasure.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { VirtualTime } from '../../../testSupport/virtualTime.js';
+import type { EraseRequest } from '../../platform/operations/admin/actorAdmin.js';
+import { jsonShardCodec } from '../../platform/sharding/shards/shardCodec.js';
 import type { ActorConnection } from '../client/followChanges.js';
 import { replicate } from '../replicate.js';
 import { actorAdmin } from './createActorAdmin.js';

@@ -13,9 +13,13 @@
 import { asError, RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
-import type { EraseRequest, EraseResult, InstanceName } from '../../operations/admin/actorAdmin.js';
-import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
-import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+import type {
+  EraseRequest,
+  EraseResult,
+  InstanceName,
+} from '../../platform/operations/admin/actorAdmin.js';
+import { jsonShardCodec } from '../../platform/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../platform/sharding/shards/shardStatus.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import { isUnsupported, rejectionTextOf, sendRequest } from '../client/sendRequest.js';
 import { toStored } from '../model/state/commandCodec.js';

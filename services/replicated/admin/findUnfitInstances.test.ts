@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { backup } from '../../operations/backup/backup.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { backup } from '../../platform/operations/backup/backup.js';
 import { StoredCharts } from '../model/state/storedCharts.js';
 import { definitionOf, replicate } from '../replicate.js';
 import { chartSetOf } from '../step/adapting/skeleton.js';

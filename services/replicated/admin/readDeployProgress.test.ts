@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { reportDeploy } from '../leader/inspection/deployReport.js';
 import { readDeployProgress } from './readDeployProgress.js';
 

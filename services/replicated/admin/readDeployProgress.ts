@@ -6,8 +6,11 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import { asError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import type { VersionStatus } from '../../../actors/versionStatus.js';
-import { waitTexts } from '../../operations/admin/activityWaits.js';
-import type { WaitingActivities, WorkerSummary } from '../../operations/admin/actorAdmin.js';
+import { waitTexts } from '../../platform/operations/admin/activityWaits.js';
+import type {
+  WaitingActivities,
+  WorkerSummary,
+} from '../../platform/operations/admin/actorAdmin.js';
 import {
   type CodeName,
   codeText,
@@ -15,10 +18,10 @@ import {
   type DeployWait,
   type GroupProgress,
   type ProcessProgress,
-} from '../../operations/admin/deployProgress.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
-import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
-import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
+} from '../../platform/operations/admin/deployProgress.js';
+import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
+import { jsonShardCodec } from '../../platform/sharding/shards/shardCodec.js';
+import type { ShardStatus } from '../../platform/sharding/shards/shardStatus.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import type { DeployReport } from '../leader/inspection/deployReport.js';
 import { describeMismatch } from '../log/sharding/chartsInUse.js';

@@ -2,8 +2,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { flushSenders, hasBusySenders } from '../../../actors/client/busySenders.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
 import { SendQueue } from './sendQueue.js';
 

@@ -2,7 +2,7 @@
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
-import { type ListOrder } from '../../operations/admin/actorAdmin.js';
+import { type ListOrder } from '../../platform/operations/admin/actorAdmin.js';
 import { type InstanceFilter } from '../reads/listing/listFilter.js';
 import { type EventOptions } from './eventOptions.js';
 import { type FeedOptions } from './feedTypes.js';

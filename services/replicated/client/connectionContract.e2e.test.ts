@@ -8,7 +8,7 @@ import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, createActor, emit, setup, waitFor } from 'xstate';
 import type { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { queue } from '../recipes/queue.js';
 import { queueOf } from '../recipes/queueClient.js';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
 import type { ActorConnection } from './followChanges.js';

@@ -3,14 +3,11 @@ import { assign, createMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { bootstrapServer, createServer } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
-import { SimulatedInterrupter } from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import {
-  clusterName,
-  inMemory,
-} from '../../../properties/evidence/testSupport/virtualNode/networks.js';
-import { nextEventLoopTick } from '../../../testing/nodeTick.js';
+import { nextEventLoopTick } from '../../../testing/cluster/nodeTick.js';
+import { SimulatedInterrupter } from '../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { clusterName, inMemory } from '../../../testSupport/virtualNode/networks.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import { withBatching } from './directConnection.js';

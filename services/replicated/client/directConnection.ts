@@ -12,9 +12,12 @@ import type { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { rejectionLeadMs } from '../../../machines/state/outcome.js';
-import { overloadError } from '../../sharding/shards/routing/groupQueue.js';
-import { promiseOf, type Settled } from '../../sharding/shards/routing/routedCall.js';
-import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
+import { overloadError } from '../../platform/sharding/shards/routing/groupQueue.js';
+import { promiseOf, type Settled } from '../../platform/sharding/shards/routing/routedCall.js';
+import {
+  type Batching,
+  ShardSequencer,
+} from '../../platform/sharding/shards/routing/shardSequencer.js';
 import type { Path } from '../model/packing/tagPaths.js';
 import { type Stored, storedKindOf, toStored } from '../model/state/commandCodec.js';
 import type {

@@ -1,5 +1,5 @@
 /** The public types of a feed of changes. */
-import type { InstanceCondition } from '../../operations/admin/actorAdmin.js';
+import type { InstanceCondition } from '../../platform/operations/admin/actorAdmin.js';
 
 /** The options of `changes`. */
 export interface FeedOptions<Name extends string = string> {

@@ -1,8 +1,8 @@
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, setup } from 'xstate';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
-import { sharded } from '../../sharding/shards/sharded.js';
-import { ShardedClient } from '../../sharding/shards/shardedClient.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
+import { ShardedClient } from '../../platform/sharding/shards/shardedClient.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { replicate } from '../replicate.js';
 import { replicateStrict } from '../strictTypes.js';

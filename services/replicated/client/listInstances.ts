@@ -6,7 +6,7 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
-import type { InstanceSummary } from '../../operations/admin/actorAdmin.js';
+import type { InstanceSummary } from '../../platform/operations/admin/actorAdmin.js';
 import type { PackedState } from '../model/packing/packedState.js';
 import { earlierReleaseReason, type ReleaseTag } from '../model/state/instanceCommand.js';
 import { precedes } from '../model/state/sortKeys.js';

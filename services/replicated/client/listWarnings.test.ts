@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { replicate } from '../replicate.js';
 
 const crate = createMachine({

@@ -6,7 +6,7 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
-import { type ChartOutline } from '../../operations/admin/chartOutline.js';
+import { type ChartOutline } from '../../platform/operations/admin/chartOutline.js';
 import { keyHashOf } from '../model/state/feeds.js';
 import { parseAddress } from '../model/state/instance.js';
 import { type InstanceView, resolveAddress } from '../model/state/instanceCommand.js';

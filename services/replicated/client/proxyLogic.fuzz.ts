@@ -9,16 +9,9 @@
 import { type AnyActor, type AnyStateMachine, createActor } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { filledArray } from '../../../machines/basics/arrays.js';
-import {
-  drawBudgets,
-  overrideLimits,
-} from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-  outcomeOf,
-} from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { drawBudgets, overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
+import { type Dice } from '../../../testSupport/runs/dice.js';
+import { check, checkEqual, outcomeOf } from '../../../testSupport/runs/programChecks.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
 import { storedKindOf } from '../model/state/commandCodec.js';
 import { replicate } from '../replicate.js';

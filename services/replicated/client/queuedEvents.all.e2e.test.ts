@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor } from 'xstate';
 import { createClient } from '../../../actors/client/createClient.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { replicate } from '../replicate.js';
 import { localServer, patient, stoppedLater } from '../server/testSupport/localServer.fixture.js';
 import { connectionKinds, type OpenConnection } from '../testSupport/connectionKinds.fixture.js';

@@ -1,7 +1,7 @@
 /** Tests what becomes of a watcher's events in an outage and at a stop, in virtual time. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor } from 'xstate';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { replicate } from '../replicate.js';
 import { tallyChart } from '../testSupport/tallyMachine.fixture.js';
 

@@ -11,7 +11,7 @@ import {
 } from 'xstate';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import type { ActorConnection } from './followChanges.js';

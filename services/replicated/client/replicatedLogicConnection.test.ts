@@ -2,9 +2,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import { observe } from '../testSupport/virtualWeb.fixture.js';

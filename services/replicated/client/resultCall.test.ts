@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { errands } from '../testSupport/errands.fixture.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';

@@ -1,8 +1,11 @@
 /** The connection of `connect` and `serveMachines` to the instances of all groups. */
 import type { Clock } from '../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
-import { type Groups, RoutedConnection } from '../../sharding/shards/routing/routedConnection.js';
-import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
+import {
+  type Groups,
+  RoutedConnection,
+} from '../../platform/sharding/shards/routing/routedConnection.js';
+import { jsonShardCodec } from '../../platform/sharding/shards/shardCodec.js';
 import { shardsOfRequest } from '../log/sharding/shardsOfRequest.js';
 import { isClientCall } from '../model/state/commandCodec.js';
 

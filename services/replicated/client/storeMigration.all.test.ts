@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { fromFirstVersion } from '../../../properties/evidence/testSupport/runs/programChecks.js';
-import { sharded } from '../../sharding/shards/sharded.js';
-import { ShardedClient } from '../../sharding/shards/shardedClient.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { fromFirstVersion } from '../../../testSupport/runs/programChecks.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
+import { ShardedClient } from '../../platform/sharding/shards/shardedClient.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { Upgrader } from '../log/applying/upgrader.js';
 import { replicate } from '../replicate.js';

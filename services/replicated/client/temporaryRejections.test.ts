@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { encodeRelease } from '../model/semanticsVersions.js';
 import type { SendResult } from '../model/state/instanceCommand.js';
 import { messageLimits } from '../model/state/outbox.js';

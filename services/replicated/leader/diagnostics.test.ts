@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { EventLogger } from '../../operations/monitoring/eventLogging.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { EventLogger } from '../../platform/operations/monitoring/eventLogging.js';
 import { traceStep } from '../log/applying/stepSpans.js';
 import { shardOf } from '../log/sharding/shardsOfRequest.js';
 import { InstanceStore } from '../model/state/instanceStore.js';

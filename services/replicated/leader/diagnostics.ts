@@ -8,9 +8,9 @@ import {
   dropReasons,
   type InstanceWarning,
 } from '../../../actors/failedActors.js';
-import { instanceConditions } from '../../operations/admin/actorAdmin.js';
-import { Histogram } from '../../operations/monitoring/histogram.js';
-import type { InstanceStatistics } from '../../operations/monitoring/machineOverview.js';
+import { instanceConditions } from '../../platform/operations/admin/actorAdmin.js';
+import { Histogram } from '../../platform/operations/monitoring/histogram.js';
+import type { InstanceStatistics } from '../../platform/operations/monitoring/machineOverview.js';
 import type { Packed } from '../model/packing/pack.js';
 import { firesAtMs, parseAddress } from '../model/state/instance.js';
 import type { InstanceStore } from '../model/state/instanceStore.js';

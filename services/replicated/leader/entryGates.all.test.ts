@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import type { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
 import { RollingCluster, serverIds } from '../testSupport/rollingCluster.fixture.js';

@@ -4,8 +4,8 @@ import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+} from '../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { Replica } from '../log/replica.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import { Releases } from '../step/machineVersions.js';

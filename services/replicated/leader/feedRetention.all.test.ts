@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
-import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { trimCountMax } from '../model/state/feeds.js';
 import { replicate } from '../replicate.js';

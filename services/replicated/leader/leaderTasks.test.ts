@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
 import { Replica } from '../log/replica.js';
 import { newestSemantics } from '../model/semanticsVersions.js';
 import { createMessage } from '../model/state/outbox.js';

@@ -3,15 +3,15 @@
  * must then empty it through lost proposals and deliveries, even while one channel is refused.
  */
 
-import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   around,
   interleave,
   sumOf,
   times,
   withLimits,
-} from '../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../properties/evidence/searches/components/draws.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../testSupport/runs/programChecks.js';
 import { type Message } from '../model/state/instance.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { Instances } from '../instances.js';
 import { IdleInstance, recentLengthMax } from '../model/state/idleInstances.js';
 import { checkpointOf } from '../model/state/instance.js';

@@ -4,8 +4,8 @@ import { overloadRefusal } from '../../../machines/state/outcome.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+} from '../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';

@@ -8,7 +8,7 @@ import {
   type ErrorDescription,
   type RepairOperation,
   repairOperations,
-} from '../../operations/admin/actorAdmin.js';
+} from '../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from './packing/pack.js';
 import { Rejection } from './rejection.js';
 import { fromStored } from './state/commandCodec.js';

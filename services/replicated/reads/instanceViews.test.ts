@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { SimulatedInterrupter } from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { SimulatedInterrupter } from '../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { Replica } from '../log/replica.js';
 import { newestSemantics } from '../model/semanticsVersions.js';
 import { Releases } from '../step/machineVersions.js';

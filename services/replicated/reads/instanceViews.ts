@@ -1,6 +1,6 @@
 /** Reads the instances of one server, for queries and watchers. */
 
-import type { MemorySize } from '../../operations/memory/processMemory.js';
+import type { MemorySize } from '../../platform/operations/memory/processMemory.js';
 import { type PackedState, parseState } from '../model/packing/packedState.js';
 import { Rejection } from '../model/rejection.js';
 import { addressOf, type Instance } from '../model/state/instance.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { fromTransition } from 'xstate';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { acquire } from './acquire.js';
 import { lock } from './semaphore.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createActor, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { replicate } from '../replicate.js';
 import { acquire, holdersOf, tryAcquire } from './acquire.js';
 import { counter, counterOf } from './counter.js';

@@ -4,14 +4,14 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { fromTransition } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { shardsAt } from '../../sharding/shards/moveShards.js';
-import { shards } from '../../sharding/shards/planning/shardController.js';
-import { sharded } from '../../sharding/shards/sharded.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { shardsAt } from '../../platform/sharding/shards/moveShards.js';
+import { shards } from '../../platform/sharding/shards/planning/shardController.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
 import {
   counterShards,
   shardedCounters,
-} from '../../sharding/testSupport/shardedCounters.fixture.js';
+} from '../../platform/sharding/testSupport/shardedCounters.fixture.js';
 import { replicate } from '../replicate.js';
 import { followShards } from './forwardShardPlan.js';
 import { shardsOf } from './shardControllerClient.js';

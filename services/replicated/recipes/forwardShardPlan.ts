@@ -5,9 +5,9 @@
  */
 
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
-import type { ShardConnection } from '../../sharding/shards/moveShards.js';
-import type { shards } from '../../sharding/shards/planning/shardController.js';
-import { jsonShardCodec, type ShardCodec } from '../../sharding/shards/shardCodec.js';
+import type { ShardConnection } from '../../platform/sharding/shards/moveShards.js';
+import type { shards } from '../../platform/sharding/shards/planning/shardController.js';
+import { jsonShardCodec, type ShardCodec } from '../../platform/sharding/shards/shardCodec.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 

@@ -2,7 +2,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type AnyStateMachine, assign } from 'xstate';
-import { type ShardsContext, shards } from '../../sharding/shards/planning/shardController.js';
+import {
+  type ShardsContext,
+  shards,
+} from '../../platform/sharding/shards/planning/shardController.js';
 import type { InstanceResult } from '../model/state/instanceCommand.js';
 import { replicate } from '../replicate.js';
 import { now } from '../sandbox/stepContext.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { ScriptedClock } from '../testSupport/scriptedClock.fixture.js';
 import { Lease, LeaseLost, validateLeaseTimes } from './lease.js';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { fromTransition } from 'xstate';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { queueOf } from './queueClient.js';
 
 it('a consumer ignores an item that only a lagging server shows, until its next poll', async () => {

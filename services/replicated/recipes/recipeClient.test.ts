@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { expect, it, vi } from 'vitest';
 import { fromTransition } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { RecipeClient } from './recipeClient.js';
 
 it.each([

@@ -8,12 +8,8 @@
 
 import { type AnyStateMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-  isRejected,
-} from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../testSupport/runs/dice.js';
+import { check, checkEqual, isRejected } from '../../../testSupport/runs/programChecks.js';
 import { type ActorConnection } from '../client/followChanges.js';
 import { type ReplicatedLogic } from '../client/replicatedLogic.js';
 import { type Replicated, replicate } from '../replicate.js';

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { type CronEvent, cron } from './cron.js';
 import { every, type Run, runCron, runnerOf } from './runCron.js';

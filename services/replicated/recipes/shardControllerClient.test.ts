@@ -2,10 +2,10 @@
  * Tests the shard controller in the simulator: the cases of MIT 6.824 lab 4A, and invalid requests.
  */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { countShardsByGroup, ownerOf } from '../../sharding/shardable/shardRanges.js';
-import { shards } from '../../sharding/shards/planning/shardController.js';
-import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { countShardsByGroup, ownerOf } from '../../platform/sharding/shardable/shardRanges.js';
+import { shards } from '../../platform/sharding/shards/planning/shardController.js';
+import type { ShardConfiguration } from '../../platform/sharding/shards/shardConfiguration.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { shardsOf } from './shardControllerClient.js';
 

@@ -1,8 +1,11 @@
 /** The client of the shard controller, which assigns shards to groups but moves no data. */
 
-import type { ShardsEvent } from '../../sharding/shards/planning/nextConfiguration.js';
-import type { shards } from '../../sharding/shards/planning/shardController.js';
-import type { ShardConfiguration, ShardGroups } from '../../sharding/shards/shardConfiguration.js';
+import type { ShardsEvent } from '../../platform/sharding/shards/planning/nextConfiguration.js';
+import type { shards } from '../../platform/sharding/shards/planning/shardController.js';
+import type {
+  ShardConfiguration,
+  ShardGroups,
+} from '../../platform/sharding/shards/shardConfiguration.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 
 /** The client of the shard controller. Its methods reject with a `RaftError`. */

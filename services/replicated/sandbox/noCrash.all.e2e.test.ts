@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { mainPath } from '../../../cli/testSupport/commandRun.fixture.js';
-import { hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../../testSupport/eventually.js';
 
 const prelude = `
   import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';

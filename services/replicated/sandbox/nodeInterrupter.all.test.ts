@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { collectGarbageNow } from '../../../actors/testSupport/nodeGarbage.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 
 it('without a watchdog, the interrupter frees the work that it has run', async () => {
   const { pathname } = new URL('nodeInterrupter.ts', import.meta.url);

@@ -1,8 +1,8 @@
 import { promiseHooks } from 'node:v8';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { collectGarbage } from '../../../actors/testSupport/nodeGarbage.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { beginBatch, inSandbox } from './sandbox.js';
 
 let nowMs = 1e9;

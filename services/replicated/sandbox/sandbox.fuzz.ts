@@ -4,10 +4,10 @@
  * of the earliest semantics. Afterwards the platform must be as it was.
  */
 
-import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../properties/evidence/testSupport/searches/components/checks.js';
-import { times } from '../../../properties/evidence/testSupport/searches/components/draws.js';
+import { thrownBy } from '../../../properties/evidence/searches/components/checks.js';
+import { times } from '../../../properties/evidence/searches/components/draws.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../testSupport/runs/programChecks.js';
 import { enterLocalTime, enterTraps, enterUtc } from '../log/legacy/nondeterminismGuards.js';
 import { unpack } from '../model/packing/pack.js';
 import { enterSandbox, inSandbox } from './sandbox.js';

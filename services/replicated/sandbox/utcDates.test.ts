@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { playSandbox } from './sandbox.fuzz.js';
 import { parseAsUtc } from './utcDates.js';
 

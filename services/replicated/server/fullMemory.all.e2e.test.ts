@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, fromCallback, setup } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { logEvents } from '../../operations/monitoring/nodeLogging.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { logEvents } from '../../platform/operations/monitoring/nodeLogging.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../admin/findUnfitInstances.js';
 import { shardOfAddress } from '../model/state/shardMapping.js';

@@ -8,7 +8,7 @@
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import type { GroupServer } from '../../host/group/groupServer.js';
+import type { GroupServer } from '../../platform/host/group/groupServer.js';
 import type { Instances } from '../instances.js';
 import { ServerWorker } from '../leader/activities/serverWorker.js';
 import { workerLimits } from '../model/workerProtocol.js';

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import type { ActorConnection } from '../client/followChanges.js';
 import { replicate } from '../replicate.js';
 import { MachineProcess } from './machineProcess.js';

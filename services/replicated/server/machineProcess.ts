@@ -1,8 +1,8 @@
 /**
  * One process of a cluster that hosts replicated machines, with one group or several.
  *
- * The host (`../../host/hostProcess.ts`) provides membership, shard moves, identities, backups and
- * monitoring. Its admin port serves only those administrative commands.
+ * The host (`../../platform/host/hostProcess.ts`) provides membership, shard moves, identities,
+ * backups and monitoring. Its admin port serves only those administrative commands.
  *
  * Parts:
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
@@ -19,10 +19,10 @@ import { RequestTimer } from '../../../actors/observing/requestTimer.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import { defaultSettings } from '../../../machines/state/settings.js';
-import { defaultDrainMs, HostProcess } from '../../host/hostProcess.js';
-import type { HostPlatform } from '../../host/platform.js';
-import type { KvServerOptions } from '../../host/serverOptions.js';
-import type { MonitoredSource } from '../../operations/monitoring/source.js';
+import { defaultDrainMs, HostProcess } from '../../platform/host/hostProcess.js';
+import type { HostPlatform } from '../../platform/host/platform.js';
+import type { KvServerOptions } from '../../platform/host/serverOptions.js';
+import type { MonitoredSource } from '../../platform/operations/monitoring/source.js';
 import { type ShardedConnection, shardedConnection } from '../client/shardedConnection.js';
 import type { Instances } from '../instances.js';
 import type { Replicated } from '../replicate.js';

@@ -2,7 +2,7 @@
 import type { Status } from '../../../actors/observing/status.js';
 import type { ListenerTlsOptions } from '../../../actors/transport/tcp/nodeTlsFiles.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import type { HostOptions } from '../../host/serverOptions.js';
+import type { HostOptions } from '../../platform/host/serverOptions.js';
 import type { ActorConnection } from '../client/followChanges.js';
 
 /** The options of {@link serveMachines}. */

@@ -1,8 +1,8 @@
 /** Node's platform for a process that hosts machines. */
 import { getHeapStatistics } from 'node:v8';
-import { nodePlatform } from '../../host/nodePlatform.js';
-import type { HostPlatform } from '../../host/platform.js';
-import type { KvServerOptions } from '../../host/serverOptions.js';
+import { nodePlatform } from '../../platform/host/nodePlatform.js';
+import type { HostPlatform } from '../../platform/host/platform.js';
+import type { KvServerOptions } from '../../platform/host/serverOptions.js';
 import { reserveFraction } from '../model/state/memoryBudget.js';
 
 /** The part of the heap's limit that the young generation, the code and requests take. */

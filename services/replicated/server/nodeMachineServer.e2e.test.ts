@@ -8,16 +8,16 @@ import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { probePort } from '../../../cli/freePorts.js';
 import { proposal } from '../../../machines/state/entry.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { HostProcess } from '../../host/hostProcess.js';
-import { groupFolder, hasMachinesMarker } from '../../host/nodeDataFolder.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { slow } from '../../../testSupport/sampling.js';
+import { HostProcess } from '../../platform/host/hostProcess.js';
+import { groupFolder, hasMachinesMarker } from '../../platform/host/nodeDataFolder.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
   removedGroupText,
-} from '../../host/nodeRemovedGroups.js';
-import { logEvents } from '../../operations/monitoring/nodeLogging.js';
+} from '../../platform/host/nodeRemovedGroups.js';
+import { logEvents } from '../../platform/operations/monitoring/nodeLogging.js';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';
 import { claimFolder, writeMachinesMarker } from './nodeMachinesFolder.js';

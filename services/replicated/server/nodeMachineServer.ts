@@ -5,17 +5,17 @@ import { bootstrapServer } from '../../../actors/bootstrap.js';
 import { flushSenders } from '../../../actors/client/busySenders.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
-import { groupFolder, inspectFolder, inspectGroups } from '../../host/nodeDataFolder.js';
+import { groupFolder, inspectFolder, inspectGroups } from '../../platform/host/nodeDataFolder.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
   removedGroupText,
-} from '../../host/nodeRemovedGroups.js';
-import { assertNoOpenPort } from '../../host/openPorts.js';
-import type { ClientListener } from '../../host/redis/platform.js';
-import type { KvGroupOptions } from '../../host/serverOptions.js';
-import type { HasMonitoredSource } from '../../operations/monitoring/source.js';
-import { groupName, groupNumberMax, groupPort } from '../../sharding/admin/groupName.js';
+} from '../../platform/host/nodeRemovedGroups.js';
+import { assertNoOpenPort } from '../../platform/host/openPorts.js';
+import type { KvGroupOptions } from '../../platform/host/serverOptions.js';
+import type { HasMonitoredSource } from '../../platform/operations/monitoring/source.js';
+import type { ClientListener } from '../../platform/redis/platform.js';
+import { groupName, groupNumberMax, groupPort } from '../../platform/sharding/admin/groupName.js';
 import type { Replicated } from '../replicate.js';
 import { MachineProcess } from './machineProcess.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';

@@ -7,8 +7,8 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Recovered } from '../../../actors/store/logStore.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { type Entry, isCommandKind } from '../../../machines/state/entry.js';
-import { hasMachinesMarker, machinesMarkerOf } from '../../host/nodeDataFolder.js';
-import { writeAtomically } from '../../operations/backup/nodeBackupFile.js';
+import { hasMachinesMarker, machinesMarkerOf } from '../../platform/host/nodeDataFolder.js';
+import { writeAtomically } from '../../platform/operations/backup/nodeBackupFile.js';
 
 /** Marks the folder as one of machines. Rejects if it may hold keys. */
 export async function claimFolder(folder: string): Promise<void> {

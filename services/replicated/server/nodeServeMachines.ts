@@ -1,7 +1,7 @@
 /** `serveMachines`: the library form of `raftchart serve --machines`. */
 
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
-import { logByDefault } from '../../operations/monitoring/nodeLogging.js';
+import { logByDefault } from '../../platform/operations/monitoring/nodeLogging.js';
 import type { Replicated } from '../replicate.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
 

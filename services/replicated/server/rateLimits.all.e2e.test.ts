@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { type AnyActorLogic, setup } from 'xstate';
 import { freeBasePort } from '../../../cli/freePorts.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';

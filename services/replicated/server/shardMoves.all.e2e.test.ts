@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
 import { sendToInstance } from '../step/messages/sendToInstance.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyActorLogic, type AnyStateMachine, createActor, createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { type ReplicateOptions, replicate } from '../replicate.js';
 import { startWorker } from '../server/client/nodeWorker.js';
 import { activity, type InstanceCall } from './activity.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup, waitFor } from 'xstate';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { slow } from '../../../testSupport/sampling.js';
 import type { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';

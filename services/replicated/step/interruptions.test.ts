@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+} from '../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { pack } from '../model/packing/pack.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { enterSandbox, saveSandbox } from '../sandbox/sandbox.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
-import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { canRun } from '../leader/activities/workerCode.js';
 import { attachSearch } from '../leader/searchHooks.js';
 import { replicate } from '../replicate.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { definitionOf, replicate } from '../replicate.js';
 
 const causeOf = (config: object, options?: object) =>

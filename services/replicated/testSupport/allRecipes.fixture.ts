@@ -1,7 +1,7 @@
 /** The recipes, with a generator of their events and an invariant for each. */
 
 import type { Arbitrary } from 'fast-check';
-import { shards } from '../../sharding/shards/planning/shardController.js';
+import { shards } from '../../platform/sharding/shards/planning/shardController.js';
 import { counter } from '../recipes/counter.js';
 import { cron } from '../recipes/cron.js';
 import { map } from '../recipes/map.js';

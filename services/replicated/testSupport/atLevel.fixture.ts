@@ -1,5 +1,5 @@
 /** Test fixture: machines whose log stays at an earlier feature level. */
-import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
+import { boundMembers } from '../../platform/sharding/shardable/delegateMembers.js';
 import type { Replicated } from '../replicate.js';
 
 export function atLevel<R extends Replicated<any>>(level: number, machines: R): R {

@@ -3,7 +3,7 @@
  * follows the manual, and `semanticsVersions.ts` for the entries of earlier releases.
  */
 import { type AnyStateMachine, assign, cancel, createMachine, raise } from 'xstate';
-import { burn } from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { burn } from '../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { limits } from '../model/limits.js';
 import { copyJson } from '../model/packing/pack.js';
 import { messageLimits } from '../model/state/outbox.js';

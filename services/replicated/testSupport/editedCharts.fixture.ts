@@ -11,7 +11,7 @@ import {
   sendTo,
   spawnChild,
 } from 'xstate';
-import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { type Dice } from '../../../testSupport/runs/dice.js';
 import { now } from '../sandbox/stepContext.js';
 import { activity } from '../step/activity.js';
 

@@ -1,7 +1,7 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
 
 import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { Instances } from '../instances.js';
 import type { OfferedAttempt } from '../leader/activities/activityRun.js';
 import { attachSearch } from '../leader/searchHooks.js';

@@ -9,8 +9,8 @@ import { sendInEnvelope } from '../../../actors/client/envelope.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { type Cancel } from '../../../actors/time/clock.js';
 import { type VersionsByServer } from '../../../actors/versionStatus.js';
-import { check } from '../../../properties/evidence/testSupport/runs/programChecks.js';
-import { VirtualTime } from '../../../properties/evidence/testSupport/virtualTime.js';
+import { check } from '../../../testSupport/runs/programChecks.js';
+import { VirtualTime } from '../../../testSupport/virtualTime.js';
 import { type ActorConnection } from '../client/followChanges.js';
 import { Instances } from '../instances.js';
 import {

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { build, createLogger } from 'vite';
-import { hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../../testSupport/eventually.js';
 import { launchChromium } from '../../../ui/testSupport/browser.fixture.js';
 
 export interface BuiltPage {

@@ -1,5 +1,5 @@
 /** Test fixture: a connection whose requests wait until the test responds. */
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 
 type Method = 'execute' | 'query' | 'watch';
 

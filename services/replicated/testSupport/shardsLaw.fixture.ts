@@ -1,8 +1,8 @@
 /** The invariant of the shard controller: every shard has one owner, and groups are balanced. */
 
-import { countShardsByGroup, ownerOf } from '../../sharding/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../sharding/shards/planning/nextConfiguration.js';
-import type { ShardsContext } from '../../sharding/shards/planning/shardController.js';
+import { countShardsByGroup, ownerOf } from '../../platform/sharding/shardable/shardRanges.js';
+import type { ShardsEvent } from '../../platform/sharding/shards/planning/nextConfiguration.js';
+import type { ShardsContext } from '../../platform/sharding/shards/planning/shardController.js';
 import { type EventCheck, type RecipeLaw, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the controller with this name and number of shards. */

@@ -5,9 +5,9 @@
 
 import { type LogAhead, type UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
-import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { check } from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
+import { Dice } from '../../../testSupport/runs/dice.js';
+import { check } from '../../../testSupport/runs/programChecks.js';
 import { Instances } from '../instances.js';
 import { attachSearch } from '../leader/searchHooks.js';
 import { copyJson } from '../model/packing/pack.js';

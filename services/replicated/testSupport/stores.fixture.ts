@@ -1,6 +1,6 @@
 /** Test fixture: instances and charts that are written by hand, without any machine. */
 
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import type { PendingActivity } from '../log/applying/activityClaims.js';
 import { newestSemantics } from '../model/semanticsVersions.js';
 import type { Instance } from '../model/state/instance.js';

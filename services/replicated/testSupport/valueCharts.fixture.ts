@@ -3,7 +3,7 @@
  * changes in place, the classes of errors, and outputs that are read in a later step.
  */
 import { type AnyStateMachine, assign, createMachine, enqueueActions, sendTo } from 'xstate';
-import type { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import type { Dice } from '../../../testSupport/runs/dice.js';
 import { Declined, effectLogics, eventTypes, Refused, type World } from './randomCharts.fixture.js';
 
 class Unrelated extends Error {}

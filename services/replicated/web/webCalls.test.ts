@@ -1,8 +1,8 @@
 /** Tests what the calls of a page do with default options, against a cluster in virtual time. */
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { createActor } from 'xstate';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { replicate } from '../replicate.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import {

@@ -2,8 +2,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine, toPromise } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
-import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { boundMembers } from '../../platform/sharding/shardable/delegateMembers.js';
 import type { ActorConnection } from '../client/followChanges.js';
 import {
   type JournalOptions,

@@ -4,7 +4,7 @@ import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../testSupport/manualClock.js';
 import { observe } from '../testSupport/virtualWeb.fixture.js';
 import { withPollSlot } from './platform.js';
 import { createWebClient, type WebClientOptions } from './webClient.js';

@@ -1,6 +1,6 @@
 /** Runs web clients under random network faults, server crashes and partitions, in virtual time. */
 import { describe, expect, it } from 'vitest';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { type Fate, observe, seededRandom, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 

@@ -1,8 +1,8 @@
 /** Tests what clients may do and see, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
-import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { boundMembers } from '../../platform/sharding/shardable/delegateMembers.js';
 import { earlierReleaseReason } from '../model/state/instanceCommand.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';

@@ -9,13 +9,13 @@
 import { RaftError } from '../../../actors/raftError.js';
 import { type ReadOptions } from '../../../actors/server.js';
 import { filledArray } from '../../../machines/basics/arrays.js';
-import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../testSupport/runs/programChecks.js';
 import {
   type HttpExchange,
   type ResponseHeaders,
   type WebRequest,
-} from '../../operations/http/httpExchange.js';
+} from '../../platform/operations/http/httpExchange.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
 import { forbidsCreation } from '../model/state/instanceCommand.js';
 import { replicate } from '../replicate.js';

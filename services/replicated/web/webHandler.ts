@@ -26,13 +26,13 @@
 import { printThrown } from '../../../actors/basics/warnings.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
-import { fetchExchange } from '../../operations/http/fetchExchange.js';
+import { fetchExchange } from '../../platform/operations/http/fetchExchange.js';
 import {
   type NodeRequest,
   type NodeResponse,
   nodeExchange,
   registerWithFastify,
-} from '../../operations/http/nodeExchange.js';
+} from '../../platform/operations/http/nodeExchange.js';
 import type { ActorConnection } from '../client/followChanges.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
 import { notify } from './platform.js';

@@ -1,6 +1,6 @@
 /** Tests `result` of the web client against a handler and a cluster in virtual time. */
 import { expect, it, onTestFinished } from 'vitest';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 

@@ -12,7 +12,7 @@ import { Hono } from 'hono';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { waitFor } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe } from '../testSupport/virtualWeb.fixture.js';
 import { createWebClient } from './webClient.js';

@@ -2,9 +2,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { sharded } from '../../sharding/shards/sharded.js';
-import { ShardedClient } from '../../sharding/shards/shardedClient.js';
+import { eventually } from '../../../testSupport/eventually.js';
+import { sharded } from '../../platform/sharding/shards/sharded.js';
+import { ShardedClient } from '../../platform/sharding/shards/shardedClient.js';
 import { machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 

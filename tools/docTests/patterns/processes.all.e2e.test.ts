@@ -5,12 +5,12 @@ import type { CommandRun } from '../../../cli/testSupport/commandRun.fixture.js'
 import { machineCluster, serverNumbers } from '../../../cli/testSupport/machineCluster.fixture.js';
 import { outputOf } from '../../../cli/testSupport/processes.fixture.js';
 import { projectWith, save } from '../../../cli/testSupport/project.fixture.js';
-import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { connect } from '../../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,
   stoppedLater,
 } from '../../../services/replicated/server/testSupport/localServer.fixture.js';
+import { eventually } from '../../../testSupport/eventually.js';
 import { guideFiles } from './guide.fixture.js';
 import { startLedger } from './ledger.fixture.js';
 import {

@@ -16,8 +16,8 @@ import { replicate } from '../../../services/replicated/replicate.js';
 import { activity } from '../../../services/replicated/step/activity.js';
 import { instance } from '../../../services/replicated/step/messages/instanceLogic.js';
 import { reply } from '../../../services/replicated/step/messages/reply.js';
-import { createTestCluster } from '../../../testing/createTestCluster.js';
-import { testPaths } from '../../../testing/testPaths.js';
+import { testPaths } from '../../../testing/charts/testPaths.js';
+import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { guideFiles, patternFiles } from './guide.fixture.js';
 
 interface GuideModule {

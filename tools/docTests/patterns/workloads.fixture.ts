@@ -1,10 +1,10 @@
 /** Uses each pattern of the guide through a client, and compares its results with the ledger. */
 import { expect, onTestFinished } from 'vitest';
 import { createActor, toPromise } from 'xstate';
-import { eventually, hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
 import { shardOf } from '../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { shardCount } from '../../../services/replicated/model/state/shardMapping.js';
 import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
+import { eventually, hangTimeoutMs } from '../../../testSupport/eventually.js';
 import { type Account, type Ledger, streamLength } from './ledger.fixture.js';
 
 export interface World {

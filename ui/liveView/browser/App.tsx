@@ -1,7 +1,7 @@
 /** The live view's page: the headline, and the panels below it. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { LiveFrame } from '../../../services/operations/monitoring/live/liveFrame.js';
+import type { LiveFrame } from '../../../services/platform/operations/monitoring/live/liveFrame.js';
 import { Icon, ThemeButton } from '../../components/parts.js';
 import { type Headline, headlineOf } from '../headline.js';
 import { type History, historyMs } from '../history.js';

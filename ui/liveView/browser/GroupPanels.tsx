@@ -4,7 +4,7 @@ import type {
   LiveFrame,
   LiveGroup,
   LiveMember,
-} from '../../../services/operations/monitoring/live/liveFrame.js';
+} from '../../../services/platform/operations/monitoring/live/liveFrame.js';
 import { Cluster } from '../../components/Cluster.js';
 import { Card, Table } from '../../components/panels.js';
 import { Timeline } from '../../components/Timeline.js';

@@ -1,8 +1,8 @@
 /** The panels of replicated actors: each machine's chart with counts, and the failed instances. */
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { LiveGroup } from '../../../services/operations/monitoring/live/liveFrame.js';
-import type { MachineOverview } from '../../../services/operations/monitoring/machineOverview.js';
+import type { LiveGroup } from '../../../services/platform/operations/monitoring/live/liveFrame.js';
+import type { MachineOverview } from '../../../services/platform/operations/monitoring/machineOverview.js';
 import { Card, Scroller, Table } from '../../components/panels.js';
 import { StateChart } from '../../components/StateChart.js';
 import { columnLayout } from '../columnLayout.js';

@@ -1,5 +1,5 @@
 /** Receives the live view's frames. Fails over to another process if the stream ends or stalls. */
-import type { LiveFrame } from '../../../services/operations/monitoring/live/liveFrame.js';
+import type { LiveFrame } from '../../../services/platform/operations/monitoring/live/liveFrame.js';
 import { History } from '../history.js';
 import { isLoadedDirectly, peerStreamUrls, streamUrl } from './streamUrls.js';
 

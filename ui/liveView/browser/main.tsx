@@ -1,5 +1,6 @@
 /**
- * Starts the live view's page. `services/operations/monitoring/live/liveFeed.ts` has an overview.
+ * Starts the live view's page. `services/platform/operations/monitoring/live/liveFeed.ts` has an
+ * overview.
  */
 import { render } from 'preact';
 import { followSystemTheme } from '../../components/theme.js';

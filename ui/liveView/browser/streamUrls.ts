@@ -2,7 +2,7 @@
 import {
   isLoopbackName,
   type LiveFrame,
-} from '../../../services/operations/monitoring/live/liveFrame.js';
+} from '../../../services/platform/operations/monitoring/live/liveFrame.js';
 
 /** Returns the event stream URL of the process at `target`. `page` is the current page's URL. */
 export function streamUrl(target: string, page: URL): string {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LabCluster } from '../../../evidence/testSupport/labs/lab/labCluster.js';
+import { LabCluster } from '../../../evidence/labs/lab/labCluster.js';
 import type { Scenario } from './scenario.js';
 import { ScenarioFailed } from './scenarioAssertions.js';
 

@@ -1,5 +1,5 @@
 /** Converts between numbers and their big-endian bytes, for `struct` and `cmsgpack`. */
-import { latin1, putLatin1 } from '../../../host/protocol/latin1.js';
+import { latin1, putLatin1 } from '../../../platform/redis/protocol/latin1.js';
 import { charge } from '../meter.js';
 import { toUint64 } from '../numbers.js';
 

@@ -1,7 +1,7 @@
 /** Parses JSON as `cjson.decode` does, with the same syntax extensions and error messages. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { latin1 } from '../../../host/protocol/latin1.js';
+import { latin1 } from '../../../platform/redis/protocol/latin1.js';
 import { fail } from '../callStack.js';
 import { allocateString, charge, descend, meter, StringBuilder } from '../meter.js';
 import { readNumber } from '../numbers.js';

@@ -1,8 +1,8 @@
 /** The `redis` library, through which a script runs commands. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { sha1Hex } from '../../../../actors/basics/sha1.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { type Reply, replyType } from '../../../host/protocol/reply.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { type Reply, replyType } from '../../../platform/redis/protocol/reply.js';
 import { LuaError } from '../callStack.js';
 import { allocate, charge, meter } from '../meter.js';
 import { numberToString } from '../numbers.js';

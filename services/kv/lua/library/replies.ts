@@ -1,7 +1,7 @@
 /** Converts between replies and Lua values, by the rules of Redis. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { FieldReader } from '../../../host/protocol/fields.js';
-import { latin1, putLatin1 } from '../../../host/protocol/latin1.js';
+import { FieldReader } from '../../../platform/redis/protocol/fields.js';
+import { latin1, putLatin1 } from '../../../platform/redis/protocol/latin1.js';
 import {
   aggregate,
   booleanReply,
@@ -10,7 +10,7 @@ import {
   nil,
   type Reply,
   replyType,
-} from '../../../host/protocol/reply.js';
+} from '../../../platform/redis/protocol/reply.js';
 import { allocateString, charge } from '../meter.js';
 import { stringToNumber, toInt64 } from '../numbers.js';
 import { isPauseDue } from '../pausing.js';

@@ -1,6 +1,6 @@
 /** Lua's `string` library, in the C locale. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import { fail } from '../callStack.js';
 import { allocate, allocateString, charge, meter, StringBuilder } from '../meter.js';
 import { callFromLibrary, index, toText } from '../operators.js';

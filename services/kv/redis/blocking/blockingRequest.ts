@@ -1,10 +1,10 @@
 /** Describes a blocking command: the keys that it waits for, and how to retry and undo it. */
 
-import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { ReplyError } from '../../../host/protocol/errors.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import type { Reply } from '../../../host/protocol/reply.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { commandFromFields } from '../../../platform/redis/protocol/commandEncoding.js';
+import { ReplyError } from '../../../platform/redis/protocol/errors.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import type { Reply } from '../../../platform/redis/protocol/reply.js';
+import { TransactionEncoder } from '../../../platform/redis/protocol/transactionEncoder.js';
 import { formatId } from '../../store/collections/stream.js';
 import type { Arguments } from '../../store/commands/arguments.js';
 import { flatten, splitExpiry, timeoutAt } from '../../store/commands/collections/blockingPops.js';

@@ -1,10 +1,10 @@
 /** Tracks one blocking command, from its first attempt to its reply. See `waiters.ts` first. */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
-import { firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
-import { clusterDown, crossSlot, unknownOutcome } from '../../../host/protocol/errors.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { nilArray, type Reply, replyType } from '../../../host/protocol/reply.js';
-import type { CommandPort, OnOutcome, PortOutcome } from '../../../host/redis/commandPort.js';
+import type { CommandPort, OnOutcome, PortOutcome } from '../../../platform/redis/commandPort.js';
+import { firstQueryOpcode } from '../../../platform/redis/protocol/commandEncoding.js';
+import { clusterDown, crossSlot, unknownOutcome } from '../../../platform/redis/protocol/errors.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { nilArray, type Reply, replyType } from '../../../platform/redis/protocol/reply.js';
 import { decodeKeyState, encodeKeyStateQuery } from '../../store/commands/keyState.js';
 import type { BlockingRequest } from './blockingRequest.js';
 

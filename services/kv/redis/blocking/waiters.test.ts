@@ -1,6 +1,6 @@
 /** Blocking commands on two groups, whose requests take 1 ms in each direction. */
 import { describe, expect, it } from 'vitest';
-import { slotCount } from '../../../host/protocol/keySlot.js';
+import { slotCount } from '../../../platform/redis/protocol/keySlot.js';
 import { MovingGroups } from '../../testSupport/movingGroups.fixture.js';
 import {
   encodeWords,

@@ -25,9 +25,9 @@
 
 import type { Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { replyType } from '../../../host/protocol/reply.js';
-import type { CommandPort, PortSuccess } from '../../../host/redis/commandPort.js';
+import type { CommandPort, PortSuccess } from '../../../platform/redis/commandPort.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { replyType } from '../../../platform/redis/protocol/reply.js';
 import {
   decodeKeyState,
   encodeKeyStateQuery,

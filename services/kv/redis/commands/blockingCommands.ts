@@ -1,9 +1,9 @@
 /** The handlers of the commands that can block. */
 
-import { firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
-import { errorReply } from '../../../host/protocol/reply.js';
-import { encodeFor, withHandler } from '../../../host/redis/commands/command.js';
-import type { RedisCommand } from '../../../host/redis/session.js';
+import { encodeFor, withHandler } from '../../../platform/redis/commands/command.js';
+import { firstQueryOpcode } from '../../../platform/redis/protocol/commandEncoding.js';
+import { errorReply } from '../../../platform/redis/protocol/reply.js';
+import type { RedisCommand } from '../../../platform/redis/session.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { blockingRequestOf } from '../blocking/blockingRequest.js';
 import { Waiter } from '../blocking/waiter.js';

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../../cli/freePorts.js';
-import { needs } from '../../../../properties/evidence/testSupport/programs.js';
-import { withSubcommands } from '../../../host/redis/commands/command.js';
+import { needs } from '../../../../testSupport/programs.js';
+import { withSubcommands } from '../../../platform/redis/commands/command.js';
 import { redisCommands } from './commandTable.js';
 
 type Info = [string, number, string[], number, number, number, string[]];

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { dataCommandNames } from '../../../host/redis/access/dataCommandNames.js';
-import { withSubcommands } from '../../../host/redis/commands/command.js';
-import { adminCommandTable } from '../../../host/redis/commands/hostCommands.js';
+import { dataCommandNames } from '../../../platform/redis/access/dataCommandNames.js';
+import { withSubcommands } from '../../../platform/redis/commands/command.js';
+import { adminCommandTable } from '../../../platform/redis/commands/hostCommands.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import type { Subscriber } from '../pubSub/pubSub.js';

@@ -4,10 +4,13 @@ import {
   mergeCommands,
   submit,
   withHandler,
-} from '../../../host/redis/commands/command.js';
-import { type CommandLookup, commandLookup } from '../../../host/redis/commands/commandLookup.js';
-import { hostCommands } from '../../../host/redis/commands/hostCommands.js';
-import type { RedisCommand } from '../../../host/redis/session.js';
+} from '../../../platform/redis/commands/command.js';
+import {
+  type CommandLookup,
+  commandLookup,
+} from '../../../platform/redis/commands/commandLookup.js';
+import { hostCommands } from '../../../platform/redis/commands/hostCommands.js';
+import type { RedisCommand } from '../../../platform/redis/session.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { blockingCommands } from './blockingCommands.js';
 import { scriptCommands, scriptLimitCommand } from './scriptCommands.js';

@@ -9,21 +9,25 @@
  * those that need no store, such as PING and INFO, still run.
  */
 
-import { runsInStore } from '../../../host/protocol/commandInfo.js';
-import { keyIndexes } from '../../../host/protocol/keyPositions.js';
-import { keySlot } from '../../../host/protocol/keySlot.js';
-import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
-import type { Request } from '../../../host/protocol/request.js';
-import { argumentText } from '../../../host/protocol/request.js';
-import type { PortOutcome, RunningScript, ScriptOutcome } from '../../../host/redis/commandPort.js';
-import { command, container, noKeys } from '../../../host/redis/commands/command.js';
-import { asyncSubcommand } from '../../../host/redis/commands/raftchartCommands.js';
+import type {
+  PortOutcome,
+  RunningScript,
+  ScriptOutcome,
+} from '../../../platform/redis/commandPort.js';
+import { command, container, noKeys } from '../../../platform/redis/commands/command.js';
+import { asyncSubcommand } from '../../../platform/redis/commands/raftchartCommands.js';
+import { runsInStore } from '../../../platform/redis/protocol/commandInfo.js';
+import { keyIndexes } from '../../../platform/redis/protocol/keyPositions.js';
+import { keySlot } from '../../../platform/redis/protocol/keySlot.js';
+import { errorReply, ok, type Reply } from '../../../platform/redis/protocol/reply.js';
+import type { Request } from '../../../platform/redis/protocol/request.js';
+import { argumentText } from '../../../platform/redis/protocol/request.js';
 import type {
   ClientState,
   CommandHandler,
   RedisCommand,
   RedisSession,
-} from '../../../host/redis/session.js';
+} from '../../../platform/redis/session.js';
 import {
   encodeScriptLimit,
   invalidScriptLimit,

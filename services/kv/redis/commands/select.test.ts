@@ -1,6 +1,6 @@
 /** A client that ignores a rejected SELECT must not use database 0 in place of its own. */
 import { describe, expect, it } from 'vitest';
-import { noKeys } from '../../../host/redis/commands/command.js';
+import { noKeys } from '../../../platform/redis/commands/command.js';
 import { localPort } from '../../testSupport/commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../../testSupport/testClient.fixture.js';
 import { redisCommands } from './commandTable.js';

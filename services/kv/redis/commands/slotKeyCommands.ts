@@ -1,14 +1,22 @@
 /** The subcommands of CLUSTER that read the keys of a slot. */
 
-import { commandFromFields, encodeCommand } from '../../../host/protocol/commandEncoding.js';
-import { notAnInteger } from '../../../host/protocol/errors.js';
-import { FieldReader } from '../../../host/protocol/fields.js';
-import { keySlot, slotCount } from '../../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { array, errorReply, type Reply, replyType } from '../../../host/protocol/reply.js';
-import { integerArgument } from '../../../host/protocol/request.js';
-import { commandFactory } from '../../../host/redis/commands/command.js';
-import type { CommandHandler, RedisCommand } from '../../../host/redis/session.js';
+import { commandFactory } from '../../../platform/redis/commands/command.js';
+import {
+  commandFromFields,
+  encodeCommand,
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { notAnInteger } from '../../../platform/redis/protocol/errors.js';
+import { FieldReader } from '../../../platform/redis/protocol/fields.js';
+import { keySlot, slotCount } from '../../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import {
+  array,
+  errorReply,
+  type Reply,
+  replyType,
+} from '../../../platform/redis/protocol/reply.js';
+import { integerArgument } from '../../../platform/redis/protocol/request.js';
+import type { CommandHandler, RedisCommand } from '../../../platform/redis/session.js';
 import { operation } from '../../store/kvCommand.js';
 import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 

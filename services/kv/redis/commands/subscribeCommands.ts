@@ -1,7 +1,13 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants; see `../pubSub/pubSub.ts`. */
 
-import { wrongArity } from '../../../host/protocol/errors.js';
-import { latin1 } from '../../../host/protocol/latin1.js';
+import {
+  allArgumentsKeys,
+  command,
+  container,
+  noKeys,
+} from '../../../platform/redis/commands/command.js';
+import { wrongArity } from '../../../platform/redis/protocol/errors.js';
+import { latin1 } from '../../../platform/redis/protocol/latin1.js';
 import {
   array,
   bulk,
@@ -11,15 +17,9 @@ import {
   nil,
   pushReply,
   type Reply,
-} from '../../../host/protocol/reply.js';
-import { argument, type Request } from '../../../host/protocol/request.js';
-import {
-  allArgumentsKeys,
-  command,
-  container,
-  noKeys,
-} from '../../../host/redis/commands/command.js';
-import type { ClientState, CommandHandler, RedisCommand } from '../../../host/redis/session.js';
+} from '../../../platform/redis/protocol/reply.js';
+import { argument, type Request } from '../../../platform/redis/protocol/request.js';
+import type { ClientState, CommandHandler, RedisCommand } from '../../../platform/redis/session.js';
 import { topicTooLong } from '../../store/commands/pubSubCommands.js';
 import {
   type TopicKind,

@@ -3,8 +3,11 @@
  * is tested without a change here. Keys and members come from small pools, so that commands meet.
  */
 import * as fc from 'fast-check';
-import type { CommandInfo } from '../../../host/protocol/commandInfo.js';
-import { type ArgumentSpec, commandArguments } from '../../../host/redis/commands/commandSyntax.js';
+import {
+  type ArgumentSpec,
+  commandArguments,
+} from '../../../platform/redis/commands/commandSyntax.js';
+import type { CommandInfo } from '../../../platform/redis/protocol/commandInfo.js';
 
 export type Words = readonly string[];
 

@@ -3,7 +3,7 @@
  * docs/3-reference/redis-differences.md, which describes it. The test checks that the names match.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { formatDouble } from '../../../host/protocol/formatDouble.js';
+import { formatDouble } from '../../../platform/redis/protocol/formatDouble.js';
 import { lexicalKey } from './commands.fixture.js';
 import type { Resp, Words } from './realRedis.fixture.js';
 

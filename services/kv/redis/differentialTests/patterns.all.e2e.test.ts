@@ -8,8 +8,8 @@ import {
   redisClient,
   testWorkspace,
 } from '../../../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
-import { needs } from '../../../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../../../testSupport/eventually.js';
+import { needs } from '../../../../testSupport/programs.js';
 import { redis70 } from './realRedis.fixture.js';
 
 const words = (text: string): string[] => text.split(' ');

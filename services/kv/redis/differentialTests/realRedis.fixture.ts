@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
-import { probe } from '../../../../properties/evidence/testSupport/programs.js';
+import { eventually } from '../../../../testSupport/eventually.js';
+import { probe } from '../../../../testSupport/programs.js';
 import { encodeWords } from '../../testSupport/testClient.fixture.js';
 import type { Words } from './commands.fixture.js';
 

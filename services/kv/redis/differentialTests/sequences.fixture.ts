@@ -1,7 +1,7 @@
 /** Generates sequences of commands, with transactions, scripts, large collections and expiry. */
 import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
-import type { CommandInfo } from '../../../host/protocol/commandInfo.js';
+import type { CommandInfo } from '../../../platform/redis/protocol/commandInfo.js';
 import { storeCommands, storeCommandsByName } from '../../store/commands/commandTable.js';
 import {
   anyKey,

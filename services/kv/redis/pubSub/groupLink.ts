@@ -3,9 +3,9 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
-import { latin1 } from '../../../host/protocol/latin1.js';
-import { type Reply, replyType } from '../../../host/protocol/reply.js';
-import type { GroupLogs, PortOutcome } from '../../../host/redis/commandPort.js';
+import type { GroupLogs, PortOutcome } from '../../../platform/redis/commandPort.js';
+import { latin1 } from '../../../platform/redis/protocol/latin1.js';
+import { type Reply, replyType } from '../../../platform/redis/protocol/reply.js';
 import { encodeUpdate } from '../../store/commands/pubSubCommands.js';
 import type { TopicCount } from '../../store/groupState/subscriptions.js';
 import {

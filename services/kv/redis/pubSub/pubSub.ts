@@ -29,11 +29,17 @@
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { StepRunner } from '../../../../actors/routing/stepRunner.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
-import { Glob } from '../../../host/protocol/globMatch.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { bulk, bulkText, errorReply, pushReply, type Reply } from '../../../host/protocol/reply.js';
-import { isPauseDue, withPauses } from '../../../host/protocol/workMeter.js';
-import type { GroupLogs } from '../../../host/redis/commandPort.js';
+import type { GroupLogs } from '../../../platform/redis/commandPort.js';
+import { Glob } from '../../../platform/redis/protocol/globMatch.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import {
+  bulk,
+  bulkText,
+  errorReply,
+  pushReply,
+  type Reply,
+} from '../../../platform/redis/protocol/reply.js';
+import { isPauseDue, withPauses } from '../../../platform/redis/protocol/workMeter.js';
 import { type TopicKind, topicKind } from '../../store/groupState/subscriptions.js';
 import { GroupLink, type OnConfirmed } from './groupLink.js';
 

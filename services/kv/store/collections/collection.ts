@@ -1,6 +1,6 @@
 /** Converts between a key's stored value and its sequence of entries. */
 
-import { putBytes } from '../../../host/protocol/fields.js';
+import { putBytes } from '../../../platform/redis/protocol/fields.js';
 import type { ByteSpan } from '../byteSpan.js';
 import { type StoredValue, TreeValue, type Value } from '../record.js';
 import { Sequence } from './sequence.js';

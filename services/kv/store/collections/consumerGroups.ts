@@ -17,8 +17,8 @@
  *
  * Invariant: each `pending` record has one `owned` record, and its consumer exists.
  */
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { charge } from '../../../host/protocol/workMeter.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { charge } from '../../../platform/redis/protocol/workMeter.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import { type EntryBuilder, newEntry, readUint64 } from './entryBuilder.js';
 import { findSorted } from './memberTable.js';

@@ -1,7 +1,7 @@
 /** Encodes collection entries and search keys. Numbers are big-endian, so they sort bytewise. */
 
-import { fieldSize, putBytes, putField } from '../../../host/protocol/fields.js';
-import { charge, chargeCopy } from '../../../host/protocol/workMeter.js';
+import { fieldSize, putBytes, putField } from '../../../platform/redis/protocol/fields.js';
+import { charge, chargeCopy } from '../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../byteSpan.js';
 
 const reusedBuffer = new Uint8Array(16 * 1024);

@@ -1,7 +1,7 @@
 /** Large collections in snapshots and moves. */
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { keyHash } from '../../../host/protocol/keySlot.js';
+import { keyHash } from '../../../platform/redis/protocol/keySlot.js';
 import { TestStore } from '../../testSupport/testStore.fixture.js';
 import { fill, numbers, typeNames } from '../../testSupport/transcript.fixture.js';
 import { hasCollections } from '../migratedRecords.js';

@@ -6,7 +6,7 @@
  * expiry time. The last one has the collection's type, and the others have `fragmentType`.
  */
 
-import { fieldSize, putBytes, putVarint } from '../../../host/protocol/fields.js';
+import { fieldSize, putBytes, putVarint } from '../../../platform/redis/protocol/fields.js';
 import { areSpansEqual, type ByteSpan, spanOf } from '../byteSpan.js';
 import {
   fragmentType,

@@ -8,8 +8,8 @@
  */
 
 import { fnvOfBytes } from '../../../../actors/wire/fnv.js';
-import { fieldEnd, fieldSize, varintEnd } from '../../../host/protocol/fields.js';
-import { chargeScan } from '../../../host/protocol/workMeter.js';
+import { fieldEnd, fieldSize, varintEnd } from '../../../platform/redis/protocol/fields.js';
+import { chargeScan } from '../../../platform/redis/protocol/workMeter.js';
 import { type ByteSpan, compareBytes, spanOf, startsWith } from '../byteSpan.js';
 import { newEntry } from './entryBuilder.js';
 import type { Sequence } from './sequence.js';

@@ -1,8 +1,8 @@
 /** Compares a sequence with an array, under random changes, new generations and copies. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import { slow } from '../../../../testSupport/sampling.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import { Sequence } from './sequence.js';
 

@@ -30,8 +30,12 @@ import {
   MalformedDataError,
   putBytes,
   varintEnd,
-} from '../../../host/protocol/fields.js';
-import { charge, chargeAllocation, chargeScan } from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/fields.js';
+import {
+  charge,
+  chargeAllocation,
+  chargeScan,
+} from '../../../platform/redis/protocol/workMeter.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import type { UndoLog } from '../undoLog.js';
 import {

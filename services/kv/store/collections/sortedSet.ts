@@ -5,7 +5,7 @@
  * has an index entry: the byte 0, the member's hash (u32), the member as a field, and the score.
  * All entries are sorted by their bytes, so the index is the first half of the sequence.
  */
-import { chargeScan } from '../../../host/protocol/workMeter.js';
+import { chargeScan } from '../../../platform/redis/protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan, compareBytes } from '../byteSpan.js';
 import { newEntry, readScore, scoreBytes } from './entryBuilder.js';
 import { findSorted, memberHash } from './memberTable.js';

@@ -15,8 +15,8 @@ import {
   putBytes,
   putField,
   varintEnd,
-} from '../../../host/protocol/fields.js';
-import { temporaryBytes } from '../../../host/protocol/slab.js';
+} from '../../../platform/redis/protocol/fields.js';
+import { temporaryBytes } from '../../../platform/redis/protocol/slab.js';
 import { type ByteSpan, compareBytes } from '../byteSpan.js';
 import { structureLimits } from '../structureLimits.js';
 

@@ -1,11 +1,11 @@
 /** The raw arguments of a command, as its implementation reads them. */
 
-import { FieldReader, MalformedDataError } from '../../../host/protocol/fields.js';
-import { parseInteger } from '../../../host/protocol/integer.js';
-import { latin1, putLatin1 } from '../../../host/protocol/latin1.js';
-import type { Request } from '../../../host/protocol/request.js';
-import { temporaryBytes } from '../../../host/protocol/slab.js';
-import { charge, chargeScan } from '../../../host/protocol/workMeter.js';
+import { FieldReader, MalformedDataError } from '../../../platform/redis/protocol/fields.js';
+import { parseInteger } from '../../../platform/redis/protocol/integer.js';
+import { latin1, putLatin1 } from '../../../platform/redis/protocol/latin1.js';
+import type { Request } from '../../../platform/redis/protocol/request.js';
+import { temporaryBytes } from '../../../platform/redis/protocol/slab.js';
+import { charge, chargeScan } from '../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../record.js';
 
 /** Bytes left free before each argument, where `commandFromRequest` can write its length prefix. */

@@ -1,10 +1,10 @@
 /** The commands on the bits of strings. Bit 0 is the highest bit of the first byte. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { stringTooLong, syntaxError } from '../../../host/protocol/errors.js';
-import { parseInteger } from '../../../host/protocol/integer.js';
-import { errorReply, integer, type Reply } from '../../../host/protocol/reply.js';
-import { chargeScan, isPauseDue } from '../../../host/protocol/workMeter.js';
+import { stringTooLong, syntaxError } from '../../../platform/redis/protocol/errors.js';
+import { parseInteger } from '../../../platform/redis/protocol/integer.js';
+import { errorReply, integer, type Reply } from '../../../platform/redis/protocol/reply.js';
+import { chargeScan, isPauseDue } from '../../../platform/redis/protocol/workMeter.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import type { StoredValue, Value } from '../record.js';
 import type { Arguments } from './arguments.js';

@@ -1,9 +1,9 @@
 /** BITFIELD and BITFIELD_RO, which treat ranges of a string's bits as integers. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
-import { errorReply, integer, nil, type Reply } from '../../../host/protocol/reply.js';
-import { charge, isPauseDue } from '../../../host/protocol/workMeter.js';
+import { notAnInteger, syntaxError } from '../../../platform/redis/protocol/errors.js';
+import { errorReply, integer, nil, type Reply } from '../../../platform/redis/protocol/reply.js';
+import { charge, isPauseDue } from '../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../byteSpan.js';
 import type { Arguments } from './arguments.js';
 import { bitAt, lengthOf, noBits, offsetAt, setBit, writableBits } from './bitCommands.js';

@@ -6,9 +6,9 @@
  * make the same checks.
  */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { limitError, outOfMemoryError } from '../../../host/protocol/errors.js';
-import type { Reply } from '../../../host/protocol/reply.js';
-import { stepsPerPause, workMeter } from '../../../host/protocol/workMeter.js';
+import { limitError, outOfMemoryError } from '../../../platform/redis/protocol/errors.js';
+import type { Reply } from '../../../platform/redis/protocol/reply.js';
+import { stepsPerPause, workMeter } from '../../../platform/redis/protocol/workMeter.js';
 import type { EntryLimits } from '../entryLimits.js';
 import type { Keyspace } from '../keyspace.js';
 

@@ -1,10 +1,10 @@
 /** What holds for every type of collection, packed into its record and as a tree. */
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../../actors/applying/slicing.js';
-import { sampleOf } from '../../../../properties/evidence/testSupport/sampling.js';
-import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { sampleOf } from '../../../../testSupport/sampling.js';
+import { commandFromFields } from '../../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../../platform/redis/protocol/transactionEncoder.js';
 import { plainReply, TestStore } from '../../testSupport/testStore.fixture.js';
 import { fill, type TypeName, typeNames, wrongType } from '../../testSupport/transcript.fixture.js';
 import { operation } from '../kvCommand.js';

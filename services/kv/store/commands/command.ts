@@ -14,20 +14,24 @@ import {
   commandFromRequest,
   commandHeaderBytes,
   firstQueryOpcode,
-} from '../../../host/protocol/commandEncoding.js';
+} from '../../../platform/redis/protocol/commandEncoding.js';
 import {
   type CommandDescription,
   describeCommand,
   hasArity,
   runsInStore,
-} from '../../../host/protocol/commandInfo.js';
-import type { Caller, EncodedCommand, Encoder } from '../../../host/protocol/encodedCommand.js';
-import { limitError, wrongArity } from '../../../host/protocol/errors.js';
-import { FieldReader } from '../../../host/protocol/fields.js';
-import type { Keys } from '../../../host/protocol/keyPositions.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { integer, type Reply } from '../../../host/protocol/reply.js';
-import { argument, type Request } from '../../../host/protocol/request.js';
+} from '../../../platform/redis/protocol/commandInfo.js';
+import type {
+  Caller,
+  EncodedCommand,
+  Encoder,
+} from '../../../platform/redis/protocol/encodedCommand.js';
+import { limitError, wrongArity } from '../../../platform/redis/protocol/errors.js';
+import { FieldReader } from '../../../platform/redis/protocol/fields.js';
+import type { Keys } from '../../../platform/redis/protocol/keyPositions.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { integer, type Reply } from '../../../platform/redis/protocol/reply.js';
+import { argument, type Request } from '../../../platform/redis/protocol/request.js';
 import type { Keyspace } from '../keyspace.js';
 import type { ByteSpan } from '../record.js';
 import { Arguments } from './arguments.js';
@@ -35,7 +39,7 @@ import type { Budget } from './budget.js';
 import type { LongStrings } from './longStrings.js';
 import type { StoreEvent } from './storeEvent.js';
 
-export * from '../../../host/protocol/keyPositions.js';
+export * from '../../../platform/redis/protocol/keyPositions.js';
 
 /** Maximum length of a value. It affects the replicated state, so it is not configurable. */
 export const stringBytesMax = 8 * 1024 * 1024;

@@ -1,10 +1,13 @@
 /** What the store and the routing derive from the command table. */
 import { describe, expect, it } from 'vitest';
-import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { keySlot } from '../../../host/protocol/keySlot.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
-import { encodeShardOrder, type ShardOrder } from '../../../sharding/shards/controlCommands.js';
+import { commandFromFields } from '../../../platform/redis/protocol/commandEncoding.js';
+import { keySlot } from '../../../platform/redis/protocol/keySlot.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../../platform/redis/protocol/transactionEncoder.js';
+import {
+  encodeShardOrder,
+  type ShardOrder,
+} from '../../../platform/sharding/shards/controlCommands.js';
 import { TestStore } from '../../testSupport/testStore.fixture.js';
 import { operation } from '../kvCommand.js';
 import { decodeRedirect, slotsOf } from '../slots.js';

@@ -29,8 +29,8 @@
  * - A command that fails has changed nothing. Scripts are the exception, as in Redis.
  */
 
-import { reservedOpcodes } from '../../../host/protocol/commandEncoding.js';
-import { utilityCommands } from '../../../host/protocol/utilityCommands.js';
+import { reservedOpcodes } from '../../../platform/redis/protocol/commandEncoding.js';
+import { utilityCommands } from '../../../platform/redis/protocol/utilityCommands.js';
 import { isContainer } from '../kvCommand.js';
 import { bitCommands } from './bitCommands.js';
 import { bitFieldCommands } from './bitFields.js';

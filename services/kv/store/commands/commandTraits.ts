@@ -8,9 +8,9 @@ import {
   commandHeaderBytes,
   firstQueryOpcode,
   reservedOpcodes,
-} from '../../../host/protocol/commandEncoding.js';
-import { MalformedDataError } from '../../../host/protocol/fields.js';
-import { decodeShardOrder } from '../../../sharding/shards/controlCommands.js';
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { MalformedDataError } from '../../../platform/redis/protocol/fields.js';
+import { decodeShardOrder } from '../../../platform/sharding/shards/controlCommands.js';
 import type { Keyspace } from '../keyspace.js';
 import { isContainer, operation } from '../kvCommand.js';
 import { hasCollections, hasConsumerGroups } from '../migratedRecords.js';

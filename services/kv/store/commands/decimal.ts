@@ -3,8 +3,8 @@
  * `long double` and prints 17 decimal places.
  */
 
-import { latin1 } from '../../../host/protocol/latin1.js';
-import { charge } from '../../../host/protocol/workMeter.js';
+import { latin1 } from '../../../platform/redis/protocol/latin1.js';
+import { charge } from '../../../platform/redis/protocol/workMeter.js';
 
 /** A decimal number whose value is `digits / 10^places`. */
 export interface Decimal {

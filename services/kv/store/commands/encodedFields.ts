@@ -1,5 +1,5 @@
 /** Reads the fields of the commands that the front end encodes; see `../kvCommand.ts`. */
-import type { CommandReader } from '../../../host/protocol/commandEncoding.js';
+import type { CommandReader } from '../../../platform/redis/protocol/commandEncoding.js';
 import type { ByteSpan } from '../record.js';
 
 export function readArgument(command: CommandReader): ByteSpan {

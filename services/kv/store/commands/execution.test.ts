@@ -1,12 +1,12 @@
 /** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
-import { FieldReader } from '../../../host/protocol/fields.js';
-import { keyHash } from '../../../host/protocol/keySlot.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { slow } from '../../../../testSupport/sampling.js';
+import { encodeCommand } from '../../../platform/redis/protocol/commandEncoding.js';
+import { FieldReader } from '../../../platform/redis/protocol/fields.js';
+import { keyHash } from '../../../platform/redis/protocol/keySlot.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../../platform/redis/protocol/transactionEncoder.js';
 import { operation } from '../kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
 

@@ -5,11 +5,11 @@ import {
   CommandReader,
   firstQueryOpcode,
   reservedOpcodes,
-} from '../../../host/protocol/commandEncoding.js';
-import { ReplyError } from '../../../host/protocol/errors.js';
-import { MalformedDataError } from '../../../host/protocol/fields.js';
-import { errorReply, markFinal, type Reply } from '../../../host/protocol/reply.js';
-import { charge, chargeScan, workMeter } from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { ReplyError } from '../../../platform/redis/protocol/errors.js';
+import { MalformedDataError } from '../../../platform/redis/protocol/fields.js';
+import { errorReply, markFinal, type Reply } from '../../../platform/redis/protocol/reply.js';
+import { charge, chargeScan, workMeter } from '../../../platform/redis/protocol/workMeter.js';
 import { defaultEntryLimits, type EntryLimits } from '../entryLimits.js';
 import { changeSettings, isSettingsOpcode } from '../groupState/groupSettings.js';
 import type { Keyspace } from '../keyspace.js';

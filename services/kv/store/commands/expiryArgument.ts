@@ -1,10 +1,10 @@
 /** Parses expiry arguments, converts them to ms and checks their range. */
 
-import { invalidExpireTime, notAnInteger } from '../../../host/protocol/errors.js';
-import { integerMax, integerMin } from '../../../host/protocol/integer.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import type { Reply } from '../../../host/protocol/reply.js';
-import { integerArgument, type Request } from '../../../host/protocol/request.js';
+import { invalidExpireTime, notAnInteger } from '../../../platform/redis/protocol/errors.js';
+import { integerMax, integerMin } from '../../../platform/redis/protocol/integer.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import type { Reply } from '../../../platform/redis/protocol/reply.js';
+import { integerArgument, type Request } from '../../../platform/redis/protocol/request.js';
 
 export interface ExpiryRules {
   /** Milliseconds per unit of the argument. */

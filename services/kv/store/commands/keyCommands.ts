@@ -1,16 +1,26 @@
 /** The commands that work on keys of any type, such as EXPIRE, TTL and RENAME. */
 
-import { commandFromRequest, encodeCommand } from '../../../host/protocol/commandEncoding.js';
-import { type Encoder, encodedCommandsOf } from '../../../host/protocol/encodedCommand.js';
-import { databaseOutOfRange, notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { errorReply, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
+import {
+  commandFromRequest,
+  encodeCommand,
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import {
+  type Encoder,
+  encodedCommandsOf,
+} from '../../../platform/redis/protocol/encodedCommand.js';
+import {
+  databaseOutOfRange,
+  notAnInteger,
+  syntaxError,
+} from '../../../platform/redis/protocol/errors.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { errorReply, ok, type Reply, replyType } from '../../../platform/redis/protocol/reply.js';
 import {
   argument,
   integerArgument,
   keyword,
   type Request,
-} from '../../../host/protocol/request.js';
+} from '../../../platform/redis/protocol/request.js';
 import { copyFlag, expireFlag, expiryFlag, operation, renameFlag } from '../kvCommand.js';
 import {
   allArgumentsKeys,

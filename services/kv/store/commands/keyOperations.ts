@@ -2,10 +2,16 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import type { CommandReader } from '../../../host/protocol/commandEncoding.js';
-import { noSuchKey } from '../../../host/protocol/errors.js';
-import { array, integer, ok, type Reply, statusReply } from '../../../host/protocol/reply.js';
-import { isPauseDue } from '../../../host/protocol/workMeter.js';
+import type { CommandReader } from '../../../platform/redis/protocol/commandEncoding.js';
+import { noSuchKey } from '../../../platform/redis/protocol/errors.js';
+import {
+  array,
+  integer,
+  ok,
+  type Reply,
+  statusReply,
+} from '../../../platform/redis/protocol/reply.js';
+import { isPauseDue } from '../../../platform/redis/protocol/workMeter.js';
 import { copyFlag, expireFlag, expiryFlag, operation, renameFlag } from '../kvCommand.js';
 import { type ByteSpan, duplicateValue, noExpiry, typeName } from '../record.js';
 import { renameOrCopyWork } from './collections/access.js';

@@ -1,8 +1,11 @@
 /** Queries and watches a key's state, so that a process knows when to wake its blocked clients. */
 import { capabilities } from '../../../../actors/capabilities.js';
-import { CommandReader, commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { type Reply, statusReply } from '../../../host/protocol/reply.js';
+import {
+  CommandReader,
+  commandFromFields,
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { type Reply, statusReply } from '../../../platform/redis/protocol/reply.js';
 import { sequenceOf } from '../collections/collection.js';
 import { ConsumerGroup } from '../collections/consumerGroups.js';
 import { SortedSet } from '../collections/sortedSet.js';

@@ -1,9 +1,12 @@
 /** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
 
-import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { type Encoder, encodedCommandsOf } from '../../../host/protocol/encodedCommand.js';
-import { notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
+import { commandFromFields } from '../../../platform/redis/protocol/commandEncoding.js';
+import {
+  type Encoder,
+  encodedCommandsOf,
+} from '../../../platform/redis/protocol/encodedCommand.js';
+import { notAnInteger, syntaxError } from '../../../platform/redis/protocol/errors.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import {
   array,
   bulkText,
@@ -13,14 +16,14 @@ import {
   nil,
   ok,
   type Reply,
-} from '../../../host/protocol/reply.js';
+} from '../../../platform/redis/protocol/reply.js';
 import {
   argument,
   argumentText,
   integerArgument,
   keyword,
   type Request,
-} from '../../../host/protocol/request.js';
+} from '../../../platform/redis/protocol/request.js';
 import { operation, scanFlag, scanTypeFlags } from '../kvCommand.js';
 import { rangeArguments } from '../slotRanges.js';
 import { noKeys, type StoreCommand } from './command.js';

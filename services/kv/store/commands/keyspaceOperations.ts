@@ -2,14 +2,14 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
-import { limitError } from '../../../host/protocol/errors.js';
-import { Glob } from '../../../host/protocol/globMatch.js';
-import { slotCount } from '../../../host/protocol/keySlot.js';
-import { latin1 } from '../../../host/protocol/latin1.js';
-import { array, bulk, bulkText, integer, nil, ok } from '../../../host/protocol/reply.js';
-import { isPauseDue } from '../../../host/protocol/workMeter.js';
-import type { Shards } from '../../../sharding/shardable/shardRanges.js';
+import { ArrayBuilder } from '../../../platform/redis/protocol/arrayBuilder.js';
+import { limitError } from '../../../platform/redis/protocol/errors.js';
+import { Glob } from '../../../platform/redis/protocol/globMatch.js';
+import { slotCount } from '../../../platform/redis/protocol/keySlot.js';
+import { latin1 } from '../../../platform/redis/protocol/latin1.js';
+import { array, bulk, bulkText, integer, nil, ok } from '../../../platform/redis/protocol/reply.js';
+import { isPauseDue } from '../../../platform/redis/protocol/workMeter.js';
+import type { Shards } from '../../../platform/sharding/shardable/shardRanges.js';
 import { KeyCreations } from '../keyCreations.js';
 import type { Keyspace } from '../keyspace.js';
 import { operation, scanFlag, scannedTypeOf } from '../kvCommand.js';

@@ -1,7 +1,7 @@
 /** LCS: the longest common subsequence of two strings, by dynamic programming. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { limitError, syntaxError } from '../../../host/protocol/errors.js';
+import { limitError, syntaxError } from '../../../platform/redis/protocol/errors.js';
 import {
   array,
   bulk,
@@ -9,8 +9,8 @@ import {
   integer,
   mapReply,
   type Reply,
-} from '../../../host/protocol/reply.js';
-import { charge, chargeAllocation } from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/reply.js';
+import { charge, chargeAllocation } from '../../../platform/redis/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Arguments } from './arguments.js';
 import { fail, integerAt } from './collections/parsing.js';

@@ -1,7 +1,7 @@
 /** Remembers the long strings that one script or transaction has written. */
 
-import { keyHash } from '../../../host/protocol/keySlot.js';
-import type { Reply } from '../../../host/protocol/reply.js';
+import { keyHash } from '../../../platform/redis/protocol/keySlot.js';
+import type { Reply } from '../../../platform/redis/protocol/reply.js';
 import type { ByteSpan } from '../record.js';
 
 export class LongStrings {

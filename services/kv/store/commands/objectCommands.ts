@@ -2,8 +2,8 @@
  * OBJECT and MEMORY USAGE, which describe how a key is stored. Scripts can call them, so their
  * replies depend only on the replicated state, and not on the buffers of one server.
  */
-import { syntaxError } from '../../../host/protocol/errors.js';
-import { bulkText, integer, nil, type Reply } from '../../../host/protocol/reply.js';
+import { syntaxError } from '../../../platform/redis/protocol/errors.js';
+import { bulkText, integer, nil, type Reply } from '../../../platform/redis/protocol/reply.js';
 import {
   outOfLineBytesMin,
   recordHeaderSize,

@@ -2,16 +2,25 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { type CommandReader, commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { Glob } from '../../../host/protocol/globMatch.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { array, bulk, errorReply, integer, type Reply } from '../../../host/protocol/reply.js';
+import {
+  type CommandReader,
+  commandFromFields,
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { Glob } from '../../../platform/redis/protocol/globMatch.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import {
+  array,
+  bulk,
+  errorReply,
+  integer,
+  type Reply,
+} from '../../../platform/redis/protocol/reply.js';
 import {
   charge,
   chargeAllocation,
   chargeScan,
   isPauseDue,
-} from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/workMeter.js';
 import {
   type Registration,
   type TopicCount,

@@ -1,16 +1,16 @@
 /** Runs the commands that a script calls, after the checks that a connection would make. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { CommandReader } from '../../../host/protocol/commandEncoding.js';
-import type { Caller } from '../../../host/protocol/encodedCommand.js';
-import { outOfMemoryError, ReplyError } from '../../../host/protocol/errors.js';
-import { keySlot } from '../../../host/protocol/keySlot.js';
+import { CommandReader } from '../../../platform/redis/protocol/commandEncoding.js';
+import type { Caller } from '../../../platform/redis/protocol/encodedCommand.js';
+import { outOfMemoryError, ReplyError } from '../../../platform/redis/protocol/errors.js';
+import { keySlot } from '../../../platform/redis/protocol/keySlot.js';
 import {
   type Denial,
   type Permissions,
   permissionsOf,
-} from '../../../host/protocol/permissions.js';
-import { errorReply, type Reply } from '../../../host/protocol/reply.js';
-import { charge, chargeCopy } from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/permissions.js';
+import { errorReply, type Reply } from '../../../platform/redis/protocol/reply.js';
+import { charge, chargeCopy } from '../../../platform/redis/protocol/workMeter.js';
 import type { GroupState } from '../groupState/groupState.js';
 import type { ByteSpan } from '../record.js';
 import { UndoLog } from '../undoLog.js';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { sha1Hex } from '../../../../actors/basics/sha1.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';
+import { slow } from '../../../../testSupport/sampling.js';
+import { commandFromFields } from '../../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { TransactionEncoder } from '../../../platform/redis/protocol/transactionEncoder.js';
 import { plainReply, TestStore } from '../../testSupport/testStore.fixture.js';
 import { operation } from '../kvCommand.js';
 import { encodeUpdate } from './pubSubCommands.js';

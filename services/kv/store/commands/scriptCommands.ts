@@ -18,8 +18,8 @@ import {
   notAnInteger,
   outOfMemoryError,
   ReplyError,
-} from '../../../host/protocol/errors.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+} from '../../../platform/redis/protocol/errors.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import {
   array,
   bulk,
@@ -28,8 +28,8 @@ import {
   ok,
   type Reply,
   replyType,
-} from '../../../host/protocol/reply.js';
-import { charge, workMeter } from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/reply.js';
+import { charge, workMeter } from '../../../platform/redis/protocol/workMeter.js';
 import type { CompiledScript, ScriptHost, ScriptInput } from '../../lua/engine.js';
 import { loadEngine } from '../../lua/loadEngine.js';
 import { ScriptSources, type StoredScript, sourceBytesMax } from '../groupState/scriptSources.js';

@@ -1,6 +1,6 @@
 /** Reads the flags in the first line of a script, such as `#!lua flags=no-writes`. */
-import { ReplyError } from '../../../host/protocol/errors.js';
-import { errorReply } from '../../../host/protocol/reply.js';
+import { ReplyError } from '../../../platform/redis/protocol/errors.js';
+import { errorReply } from '../../../platform/redis/protocol/reply.js';
 
 const knownFlags = new Set([
   'no-writes',

@@ -1,28 +1,31 @@
 /** Commands on strings, and the parsing of the options of SET and GETEX. */
 
-import { commandFromRequest, encodeCommand } from '../../../host/protocol/commandEncoding.js';
+import {
+  commandFromRequest,
+  encodeCommand,
+} from '../../../platform/redis/protocol/commandEncoding.js';
 import {
   type Encoded,
   type Encoder,
   encodedCommandsOf,
-} from '../../../host/protocol/encodedCommand.js';
+} from '../../../platform/redis/protocol/encodedCommand.js';
 import {
   notAFloat,
   notAnInteger,
   syntaxError,
   wouldBeInfinite,
   wrongArity,
-} from '../../../host/protocol/errors.js';
-import { integerMin } from '../../../host/protocol/integer.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { errorReply, type Reply, replyType } from '../../../host/protocol/reply.js';
+} from '../../../platform/redis/protocol/errors.js';
+import { integerMin } from '../../../platform/redis/protocol/integer.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { errorReply, type Reply, replyType } from '../../../platform/redis/protocol/reply.js';
 import {
   argument,
   argumentText,
   integerArgument,
   keyword,
   type Request,
-} from '../../../host/protocol/request.js';
+} from '../../../platform/redis/protocol/request.js';
 import { operation, setFlag } from '../kvCommand.js';
 import { infinityPattern } from './collections/parsing.js';
 import {

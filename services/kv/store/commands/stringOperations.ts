@@ -2,8 +2,8 @@
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
-import type { CommandReader } from '../../../host/protocol/commandEncoding.js';
+import { ArrayBuilder } from '../../../platform/redis/protocol/arrayBuilder.js';
+import type { CommandReader } from '../../../platform/redis/protocol/commandEncoding.js';
 import {
   notAFloat,
   notAnInteger,
@@ -13,17 +13,24 @@ import {
   wouldBeInfinite,
   wouldOverflow,
   wrongType,
-} from '../../../host/protocol/errors.js';
-import { MalformedDataError } from '../../../host/protocol/fields.js';
-import { addIntegers, parseInteger } from '../../../host/protocol/integer.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { bulk, integer, nil, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
+} from '../../../platform/redis/protocol/errors.js';
+import { MalformedDataError } from '../../../platform/redis/protocol/fields.js';
+import { addIntegers, parseInteger } from '../../../platform/redis/protocol/integer.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import {
+  bulk,
+  integer,
+  nil,
+  ok,
+  type Reply,
+  replyType,
+} from '../../../platform/redis/protocol/reply.js';
 import {
   chargeAllocation,
   chargeCopy,
   isPauseDue,
   noteSavedCopy,
-} from '../../../host/protocol/workMeter.js';
+} from '../../../platform/redis/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { getFlag, operation, setFlag } from '../kvCommand.js';
 import {

@@ -7,13 +7,16 @@
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { ArrayBuilder } from '../../../host/protocol/arrayBuilder.js';
-import { CommandReader, firstQueryOpcode } from '../../../host/protocol/commandEncoding.js';
-import { isLimitError } from '../../../host/protocol/errors.js';
-import { fieldSize, MalformedDataError } from '../../../host/protocol/fields.js';
-import { latin1 } from '../../../host/protocol/latin1.js';
-import { errorReply, nilArray, type Reply } from '../../../host/protocol/reply.js';
-import { isPauseDue } from '../../../host/protocol/workMeter.js';
+import { ArrayBuilder } from '../../../platform/redis/protocol/arrayBuilder.js';
+import {
+  CommandReader,
+  firstQueryOpcode,
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { isLimitError } from '../../../platform/redis/protocol/errors.js';
+import { fieldSize, MalformedDataError } from '../../../platform/redis/protocol/fields.js';
+import { latin1 } from '../../../platform/redis/protocol/latin1.js';
+import { errorReply, nilArray, type Reply } from '../../../platform/redis/protocol/reply.js';
+import { isPauseDue } from '../../../platform/redis/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { isContainer, operation } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';

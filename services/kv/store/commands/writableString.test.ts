@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { workMeter } from '../../../host/protocol/workMeter.js';
+import { workMeter } from '../../../platform/redis/protocol/workMeter.js';
 import { LimitedStore } from '../../testSupport/limitedStore.fixture.js';
 
 it('small changes of a long string copy nothing', () => {

@@ -6,8 +6,12 @@
  * script or transaction. The length of `bytes` is the capacity that was paid for, and the buffer
  * behind it may be longer.
  */
-import { replyType } from '../../../host/protocol/reply.js';
-import { chargeAllocation, chargeCopy, noteSavedCopy } from '../../../host/protocol/workMeter.js';
+import { replyType } from '../../../platform/redis/protocol/reply.js';
+import {
+  chargeAllocation,
+  chargeCopy,
+  noteSavedCopy,
+} from '../../../platform/redis/protocol/workMeter.js';
 import type { Keyspace } from '../keyspace.js';
 import { outOfLineBytesMin, privateBuffers, type StoredValue, type Value } from '../record.js';
 import type { CommandContext } from './command.js';

@@ -9,9 +9,9 @@ import {
   CommandReader,
   encodeCommand,
   reservedOpcodes,
-} from '../../../host/protocol/commandEncoding.js';
-import { latin1Bytes } from '../../../host/protocol/latin1.js';
-import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
+import { errorReply, ok, type Reply } from '../../../platform/redis/protocol/reply.js';
 
 export interface GroupSettings {
   /** The operator's limit on the steps of a script; 0 for the default. */

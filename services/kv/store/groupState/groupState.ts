@@ -6,9 +6,12 @@
  */
 
 import { sha1Hex } from '../../../../actors/basics/sha1.js';
-import { CommandReader, commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { MalformedDataError } from '../../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
+import {
+  CommandReader,
+  commandFromFields,
+} from '../../../platform/redis/protocol/commandEncoding.js';
+import { MalformedDataError } from '../../../platform/redis/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import type { GroupSettings } from './groupSettings.js';
 import { ScriptSources, type StoredScript } from './scriptSources.js';
 import {

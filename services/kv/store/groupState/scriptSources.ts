@@ -6,7 +6,7 @@
  * that generates scripts does not displace those of other clients.
  */
 
-import { charge } from '../../../host/protocol/workMeter.js';
+import { charge } from '../../../platform/redis/protocol/workMeter.js';
 import type { CompiledScript } from '../../lua/engine.js';
 
 export interface StoredScript {

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyActorLogic, fromCallback, fromPromise } from 'xstate';
 import { setProcessLog } from '../../../../actors/basics/warnings.js';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { abortMessages } from '../../model/abortReason.js';
 import { pack } from '../../model/packing/pack.js';
 import { sessionIdOf } from '../../model/packing/packedState.js';

@@ -11,7 +11,7 @@ import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { withLazyFields } from '../../../../actors/wire/lazyFields.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
 import { isPromiseLogic } from '../../../../machines/xstate/xstateInternals.js';
-import type { ErrorDescription } from '../../../operations/admin/actorAdmin.js';
+import type { ErrorDescription } from '../../../platform/operations/admin/actorAdmin.js';
 import { type InvokedActivity, idempotencyKeyOf } from '../../log/applying/activityClaims.js';
 import { type AbortCode, abortMessages } from '../../model/abortReason.js';
 import { limits } from '../../model/limits.js';

@@ -9,13 +9,10 @@
 
 import { assign, createMachine } from 'xstate';
 import { filledArray } from '../../../../machines/basics/arrays.js';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { SimulatedInterrupter } from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { SimulatedInterrupter } from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { type Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { type AbortCode } from '../../model/abortReason.js';
 import { toStored } from '../../model/state/commandCodec.js';

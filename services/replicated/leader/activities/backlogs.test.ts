@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { fromCallback } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { claimActivities } from '../../log/applying/activityClaims.js';
 import { type ActivityOptions, type AnyConcurrency, activity } from '../../step/activity.js';
 import { emptyStore, putActivity, scriptedLeader } from '../../testSupport/stores.fixture.js';

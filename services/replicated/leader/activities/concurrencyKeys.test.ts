@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { interrupterOption } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';

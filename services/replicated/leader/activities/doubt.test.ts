@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine, fromCallback, fromPromise } from 'xstate';
 import { capabilities } from '../../../../actors/capabilities.js';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { replicate } from '../../replicate.js';
 import { type ActivityOptions, activity } from '../../step/activity.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, fromCallback } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../../testSupport/eventually.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { createActivityLog } from '../../testSupport/activityLog.fixture.js';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { commandLimits } from '../../model/state/instanceCommand.js';
 import { scriptedLeader } from '../../testSupport/stores.fixture.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';

@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, it } from 'vitest';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from '../../log/instancesSnapshot.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { type ActivityCall, activity, pauseMsOf, retryDelayMs } from '../../step/activity.js';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { unpack } from '../../model/packing/pack.js';
 import { retryDelayMs } from '../../step/activity.js';
 import { storablePartsOf } from './storableParts.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { abortCodeOf } from '../../model/abortReason.js';
 import type { Instance } from '../../model/state/instance.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';

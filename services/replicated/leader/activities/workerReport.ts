@@ -8,7 +8,7 @@ import type {
   ActivityWait,
   WaitingActivities,
   WorkerSummary,
-} from '../../../operations/admin/actorAdmin.js';
+} from '../../../platform/operations/admin/actorAdmin.js';
 import { findPendingActivity, type PendingActivity } from '../../log/applying/activityClaims.js';
 import { type Activity, parseAddress } from '../../model/state/instance.js';
 import { type Heartbeat, silenceMsOf } from '../../model/workerProtocol.js';

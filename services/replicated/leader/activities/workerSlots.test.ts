@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { setup } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { replicate } from '../../replicate.js';
 import { startWorker } from '../../server/client/nodeWorker.js';
 import { activity } from '../../step/activity.js';

@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { interrupterOption, type Replicated, replicate } from '../../replicate.js';
 import type { Migrate } from '../../step/machineVersions.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';

@@ -10,12 +10,9 @@ import { type AnyStateMachine, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { type Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { type ActorConnection } from '../../client/followChanges.js';
 import { toStored } from '../../model/state/commandCodec.js';

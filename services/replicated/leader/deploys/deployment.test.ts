@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { upgrade } from '../../client/requestUpgrade.js';
 import { LegacyUpgrader } from '../../log/legacy/legacyUpgrader.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';

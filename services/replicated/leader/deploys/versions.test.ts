@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, setup } from 'xstate';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../../testSupport/eventually.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
 import type { Instances } from '../../instances.js';
 import { Replica } from '../../log/replica.js';

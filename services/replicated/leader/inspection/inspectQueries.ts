@@ -12,9 +12,9 @@ import type {
   InstanceName,
   InstanceSummary,
   WaitingMessage,
-} from '../../../operations/admin/actorAdmin.js';
-import { describedMessagesMax } from '../../../operations/admin/actorAdmin.js';
-import type { MachineOverview } from '../../../operations/monitoring/machineOverview.js';
+} from '../../../platform/operations/admin/actorAdmin.js';
+import { describedMessagesMax } from '../../../platform/operations/admin/actorAdmin.js';
+import type { MachineOverview } from '../../../platform/operations/monitoring/machineOverview.js';
 import { parseHistory } from '../../log/applying/historyRecorder.js';
 import { instanceLine } from '../../log/instancesSnapshot.js';
 import type { Packed } from '../../model/packing/pack.js';

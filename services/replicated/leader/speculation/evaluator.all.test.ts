@@ -3,7 +3,7 @@ import { createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { interrupterOption, replicate } from '../../replicate.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { allShardsBut, emptyStore, put } from '../../testSupport/stores.fixture.js';
 import { LinkWaits } from './linkWaits.js';
 

@@ -3,19 +3,16 @@
  * instances that never end. The loans must match a ledger.
  */
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { thrownBy } from '../../../../properties/evidence/searches/components/checks.js';
 import {
   interleave,
   sumOf,
   times,
   withLimits,
-} from '../../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/searches/components/draws.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { SpeculativeStore } from '../../log/results/speculativeStore.js';
 import { type Instance } from '../../model/state/instance.js';
 import { roughBytesOf } from '../../model/state/instanceBytes.js';

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { thrownBy } from '../../../../properties/evidence/searches/components/checks.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { SpeculativeStore } from '../../log/results/speculativeStore.js';
 import { messageType } from '../../step/messages/sendToInstance.js';
 import { put, stateJson } from '../../testSupport/stores.fixture.js';

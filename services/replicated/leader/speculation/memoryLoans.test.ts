@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { SpeculativeStore } from '../../log/results/speculativeStore.js';
 import { limits } from '../../model/limits.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';

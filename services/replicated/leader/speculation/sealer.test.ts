@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { Replica } from '../../log/replica.js';
 import { decisionLimits } from '../../log/results/decisions.js';
 import { recordStep } from '../../log/results/loggedStep.js';

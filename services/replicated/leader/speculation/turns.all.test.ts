@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { ClusterRun } from '../../../../properties/evidence/testSupport/searches/cluster/clusterRun.js';
+import { ClusterRun } from '../../../../properties/evidence/searches/cluster/clusterRun.js';
 import { benignGroups } from '../../../../sim/groups/groupsSchedule.js';
+import { slow } from '../../../../testSupport/sampling.js';
 
 async function playTurns(options: { readonly groupCount: number; [name: string]: unknown }) {
   const groups = ['main', 'main/2'].slice(0, options.groupCount);

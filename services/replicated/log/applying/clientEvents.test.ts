@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, enqueueActions } from 'xstate';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { replicate } from '../../replicate.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';

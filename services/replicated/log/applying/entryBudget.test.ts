@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { assign, createActor, createMachine, enqueueActions, raise } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import type { Shardable } from '../../../sharding/shardable/shardable.js';
-import { sharded } from '../../../sharding/shards/sharded.js';
+import { slow } from '../../../../testSupport/sampling.js';
+import type { Shardable } from '../../../platform/sharding/shardable/shardable.js';
+import { sharded } from '../../../platform/sharding/shards/sharded.js';
 import type { BatchResult, SendResult } from '../../model/state/instanceCommand.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { activity } from '../../step/activity.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { Histories, historyLimits } from '../../model/state/histories.js';

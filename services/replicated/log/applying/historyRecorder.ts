@@ -3,7 +3,7 @@ import type {
   AdminEvent,
   HistoryCause,
   HistoryEntry,
-} from '../../../operations/admin/actorAdmin.js';
+} from '../../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { historyLimits } from '../../model/state/histories.js';
 import { parseAddress } from '../../model/state/instance.js';

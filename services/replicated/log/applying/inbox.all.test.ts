@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { replicate } from '../../replicate.js';

@@ -5,7 +5,7 @@ import { assign, createMachine, emit, fromCallback, raise, sendTo } from 'xstate
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+} from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';
 import { firesAtMs } from '../../model/state/instance.js';

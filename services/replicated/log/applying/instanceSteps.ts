@@ -5,7 +5,7 @@
  */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { asError } from '../../../../actors/raftError.js';
-import type { HistoryCause } from '../../../operations/admin/actorAdmin.js';
+import type { HistoryCause } from '../../../platform/operations/admin/actorAdmin.js';
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { type Link, parseState } from '../../model/packing/packedState.js';

@@ -1,7 +1,7 @@
 /** Writes the changes of instances to the store, and publishes them to watchers and histories. */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { asError } from '../../../../actors/raftError.js';
-import type { HistoryCause } from '../../../operations/admin/actorAdmin.js';
+import type { HistoryCause } from '../../../platform/operations/admin/actorAdmin.js';
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { describeEvent, unpackError } from '../../model/packing/packedState.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, cancel, raise, setup } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { limits } from '../../model/limits.js';
 import { now } from '../../sandbox/stepContext.js';
 import { InstancesLog as Log } from '../../testSupport/instancesLog.fixture.js';

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, enqueueActions } from 'xstate';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { Instances } from '../../instances.js';
 import { attachSearch } from '../../leader/searchHooks.js';

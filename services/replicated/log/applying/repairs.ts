@@ -1,6 +1,9 @@
 /** Applies an operator's commands for one instance, such as retry, forget, pause and send. */
 
-import { type InstanceSummary, repeatedIdReason } from '../../../operations/admin/actorAdmin.js';
+import {
+  type InstanceSummary,
+  repeatedIdReason,
+} from '../../../platform/operations/admin/actorAdmin.js';
 import { Rejection } from '../../model/rejection.js';
 import { contextOf, matchesContext } from '../../model/state/fieldIndex.js';
 import { addressOf, type Instance, type InstanceFailure } from '../../model/state/instance.js';

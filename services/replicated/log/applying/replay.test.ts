@@ -1,8 +1,8 @@
 /** Tests how a server replays its log at startup. */
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, emit, setup } from 'xstate';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { eventually } from '../../../../testSupport/eventually.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';

@@ -1,6 +1,6 @@
 /** Reports the span of a step that belongs to a trace; see `model/tracing.ts`. */
 import type { Clock } from '../../../../actors/time/clock.js';
-import type { HistoryCause } from '../../../operations/admin/actorAdmin.js';
+import type { HistoryCause } from '../../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { parseAddress } from '../../model/state/instance.js';
 import { isTracing, startSpan } from '../../model/tracing.js';

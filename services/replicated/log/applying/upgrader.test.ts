@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine, raise, spawnChild } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { upgrade } from '../../client/requestUpgrade.js';
 import type { Instances } from '../../instances.js';
 import { attachSearch } from '../../leader/searchHooks.js';

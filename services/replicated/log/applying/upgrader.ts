@@ -9,7 +9,7 @@
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../../actors/capabilities.js';
-import type { MemorySize } from '../../../operations/memory/processMemory.js';
+import type { MemorySize } from '../../../platform/operations/memory/processMemory.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
 import { type Instance, parseAddress } from '../../model/state/instance.js';

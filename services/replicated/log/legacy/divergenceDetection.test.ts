@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, setup } from 'xstate';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { createCluster } from '../../../../actors/cluster.js';
-import { boundMembers } from '../../../sharding/shardable/delegateMembers.js';
+import { boundMembers } from '../../../platform/sharding/shardable/delegateMembers.js';
 import { replicate } from '../../replicate.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { emptyStore, scriptedLeader } from '../../testSupport/stores.fixture.js';

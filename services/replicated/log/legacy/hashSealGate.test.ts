@@ -5,9 +5,9 @@ import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { interrupterOption, replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';

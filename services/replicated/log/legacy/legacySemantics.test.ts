@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { pack } from '../../model/packing/pack.js';
 import { encodeRelease } from '../../model/semanticsVersions.js';
 import { replicate } from '../../replicate.js';

@@ -2,7 +2,7 @@
 
 import { supports } from '../../../../actors/capabilities.js';
 import { asError } from '../../../../actors/raftError.js';
-import type { HistoryCause } from '../../../operations/admin/actorAdmin.js';
+import type { HistoryCause } from '../../../platform/operations/admin/actorAdmin.js';
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { isTemporary } from '../../model/rejection.js';

@@ -14,7 +14,7 @@
  * `level9Messages.ts` has the differences for rejected messages.
  */
 
-import type { InstanceSummary } from '../../../operations/admin/actorAdmin.js';
+import type { InstanceSummary } from '../../../platform/operations/admin/actorAdmin.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import { plainDataExtension } from '../../model/packing/packExtensions.js';
 import type { Activity, Instance, Message } from '../../model/state/instance.js';

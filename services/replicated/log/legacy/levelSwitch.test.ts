@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { boundMembers } from '../../../sharding/shardable/delegateMembers.js';
+import { boundMembers } from '../../../platform/sharding/shardable/delegateMembers.js';
 import { replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { Decisions } from './decisions.js';
 
 it('a scan reads each entry once, until the log is truncated', () => {

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine, raise } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { replicate } from '../../replicate.js';
 
 it('concurrent calls succeed although their results do not fit into one entry', async () => {

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { Rejection, UnhandledActivityError } from '../../model/rejection.js';
 import type { Step } from '../../step/stepRunner.js';
 import { Backpressure, MissingState, StepTimeout } from '../../step/stepRunner.js';

@@ -4,7 +4,7 @@ import { createCluster } from '../../../../actors/cluster.js';
 import { encodeBackupRequest } from '../../../../actors/routing/backupRequests.js';
 import { internalsOf } from '../../../../actors/server.js';
 import type { ForwardAnswer } from '../../../../actors/transport/transport.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { replicate } from '../../replicate.js';
 
 it('the pause of a backup reports an index that no later seal exceeds', async () => {

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { emptyStore } from '../../testSupport/stores.fixture.js';
 import { SlowSteps } from './slowSteps.js';
 

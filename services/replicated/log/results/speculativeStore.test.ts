@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { emptyStore, put, stateJson } from '../../testSupport/stores.fixture.js';
 import { SpeculativeStore } from './speculativeStore.js';

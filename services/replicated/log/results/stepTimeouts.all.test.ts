@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
+import { equalState } from '../../../../properties/laws/raft/replicasAgree.js';
 import {
   burn,
   SimulatedInterrupter,
   type SimulatedInterrupterOptions,
-} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
-import { equalState } from '../../../../properties/laws/raft/replicasAgree.js';
+} from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { interrupterOption, replicate } from '../../replicate.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';

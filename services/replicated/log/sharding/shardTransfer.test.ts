@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { IncomingMoves } from '../../../sharding/shards/moves/incomingMoves.js';
-import { ShardMover } from '../../../sharding/shards/moves/shardMover.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import { IncomingMoves } from '../../../platform/sharding/shards/moves/incomingMoves.js';
+import { ShardMover } from '../../../platform/sharding/shards/moves/shardMover.js';
 import type { Instances } from '../../instances.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';

@@ -15,8 +15,8 @@ import type {
   IncrementalTake,
   MovePrerequisite,
   ShardPiece,
-} from '../../../sharding/shardable/shardable.js';
-import type { Shards } from '../../../sharding/shardable/shardRanges.js';
+} from '../../../platform/sharding/shardable/shardable.js';
+import type { Shards } from '../../../platform/sharding/shardable/shardRanges.js';
 import { type Stored, toStored } from '../../model/state/commandCodec.js';
 import { type FeedEntry, type FeedSettings, Feeds } from '../../model/state/feeds.js';
 import { Receipts } from '../../model/state/ids/receipts.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, emit, raise, spawnChild } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { reply } from '../../step/messages/reply.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';

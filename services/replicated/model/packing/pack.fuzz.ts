@@ -3,17 +3,14 @@
  * current form and in the earlier ones. A value with one part that is not data must be refused.
  */
 
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { thrownBy } from '../../../../properties/evidence/searches/components/checks.js';
 import {
   around,
   times,
   withLimits,
-} from '../../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/searches/components/draws.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { legacyEncodingOf } from '../../log/legacy/legacyEntries.js';
 import { decodeStep, recordStep } from '../../log/results/loggedStep.js';
 import { clipEvent } from '../../reads/listing/instanceSummary.js';

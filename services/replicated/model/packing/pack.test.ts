@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { decodeBase64, encodeBase64 } from '../../../../actors/wire/base64.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { unicodeText } from '../../../../properties/evidence/testSupport/unicodeText.js';
+import { slow } from '../../../../testSupport/sampling.js';
+import { unicodeText } from '../../../../testSupport/unicodeText.js';
 import {
   copierOf,
   copyJson,

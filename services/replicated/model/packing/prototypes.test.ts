@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import { legacyEncodingOf } from '../../log/legacy/legacyEntries.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';

@@ -4,17 +4,14 @@
  */
 
 import { decoder } from '../../../../actors/wire/utf8.js';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   around,
   interleave,
   sumOf,
   times,
-} from '../../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/searches/components/draws.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { emptyStore, put, stateJson } from '../../testSupport/stores.fixture.js';
 import { SortedAddresses } from './instanceIndex.js';
 import { readText, type StoredText, TextSegments, utf8Of } from './textSegments.js';

@@ -8,7 +8,10 @@
  * with another value.
  */
 
-import type { ContextFilter, InstanceCondition } from '../../../operations/admin/actorAdmin.js';
+import type {
+  ContextFilter,
+  InstanceCondition,
+} from '../../../platform/operations/admin/actorAdmin.js';
 import { fieldsOf } from '../packing/pack.js';
 import { conditionOf, type Instance, parseAddress } from './instance.js';
 import { labelOfInstance, SortedAddresses } from './instanceIndex.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
 import { Histories } from './histories.js';
 import { pageIndexOf, shardOfAddress } from './shardMapping.js';
 

@@ -3,7 +3,10 @@
  * can refer to them without copying.
  */
 import { encoder, transientUtf8Of } from '../../../../actors/wire/utf8.js';
-import type { ErrorDescription, InstanceCondition } from '../../../operations/admin/actorAdmin.js';
+import type {
+  ErrorDescription,
+  InstanceCondition,
+} from '../../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
 import type { Link } from '../packing/packedState.js';
 

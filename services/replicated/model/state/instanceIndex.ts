@@ -3,7 +3,7 @@
  * instances in each state. They are derived from the instances, and are not part of snapshots.
  */
 import { partitionPoint } from '../../../../machines/basics/arrays.js';
-import type { InstanceCondition } from '../../../operations/admin/actorAdmin.js';
+import type { InstanceCondition } from '../../../platform/operations/admin/actorAdmin.js';
 import { IdleInstance } from './idleInstances.js';
 import { conditionOf, type Instance } from './instance.js';
 import type { Interval } from './sortKeys.js';

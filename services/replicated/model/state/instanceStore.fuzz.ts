@@ -5,24 +5,21 @@
  */
 import { matchesState } from 'xstate';
 import { decoder, encoder } from '../../../../actors/wire/utf8.js';
-import {
-  beginSnapshotCheck,
-  checkBookkeeping,
-  checkMove,
-} from '../../../../properties/evidence/testSupport/actorProbes/storeChecks.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { thrownBy } from '../../../../properties/evidence/searches/components/checks.js';
 import {
   around,
   interleave,
   sumOf,
   times,
-} from '../../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/searches/components/draws.js';
+import {
+  beginSnapshotCheck,
+  checkBookkeeping,
+  checkMove,
+} from '../../../../testSupport/actorProbes/storeChecks.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { countInstances, listInstances } from '../../client/listInstances.js';
 import {
   InstancesSnapshotReader,

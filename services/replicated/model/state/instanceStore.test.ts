@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import {
   allShardsBut,
   emptyStore,

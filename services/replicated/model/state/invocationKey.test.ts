@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, createMachine, spawnChild } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { exportShards, importShards } from '../../log/sharding/shardTransfer.js';
 import { replicate } from '../../replicate.js';

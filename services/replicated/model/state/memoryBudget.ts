@@ -6,7 +6,7 @@
  * (`speculation/memoryGuard.ts`), and then finished instances go early (`leader/earlyRemoval.ts`).
  */
 import type { LogBudget } from '../../../../actors/applying/stateMachine.js';
-import type { ProcessMemory } from '../../../operations/memory/processMemory.js';
+import type { ProcessMemory } from '../../../platform/operations/memory/processMemory.js';
 import { recentLengthMax } from './idleInstances.js';
 import { bytesPerCharacter } from './instanceBytes.js';
 import type { InstanceStore } from './instanceStore.js';

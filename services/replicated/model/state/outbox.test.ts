@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
 import { allShardsBut } from '../../testSupport/stores.fixture.js';
 import type { Message } from './instance.js';
 import type { NumberedMessage } from './outbox.js';

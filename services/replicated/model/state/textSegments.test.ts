@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { readText, type StoredText, storedFormOf, TextSegments, utf8Of } from './textSegments.js';
 
 it.each(['', '€ 注文 😀', 'a\ud800', '\udc00\ud800', '\ufeffa', '"a"'])('keeps %j', (text) => {

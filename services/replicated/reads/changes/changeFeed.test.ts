@@ -1,8 +1,8 @@
 /** Tests the responses to watches of instances. */
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import type { Instances } from '../../instances.js';
 import { limits } from '../../model/limits.js';
 import type { InstanceChanges } from '../../model/state/instanceCommand.js';

@@ -1,7 +1,7 @@
 /** Tests the buffer of recent changes. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { limits } from '../../model/limits.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';

@@ -13,7 +13,7 @@
 import type { EventObject } from 'xstate';
 import { partitionPoint } from '../../../../machines/basics/arrays.js';
 import { invariant } from '../../../../machines/basics/invariant.js';
-import type { Shards } from '../../../sharding/shardable/shardRanges.js';
+import type { Shards } from '../../../platform/sharding/shardable/shardRanges.js';
 import { limits } from '../../model/limits.js';
 import { pack } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';

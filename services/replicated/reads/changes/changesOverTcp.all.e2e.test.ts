@@ -9,7 +9,7 @@ import { systemClock } from '../../../../actors/time/clock.js';
 import { tcpClientPort } from '../../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tcpTransport } from '../../../../actors/transport/tcp/nodeTcpTransport.js';
 import { freePorts } from '../../../../cli/freePorts.js';
-import { hangTimeoutMs } from '../../../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../../../testSupport/eventually.js';
 import { replicate } from '../../replicate.js';
 
 const counter = setup({

@@ -1,8 +1,8 @@
 /** Tests the patches that watchers get. */
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { createInstance } from '../../model/state/instance.js';
 import type { InstanceChange, InstanceChanges } from '../../model/state/instanceCommand.js';

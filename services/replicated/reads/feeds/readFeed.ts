@@ -19,7 +19,7 @@ import { placeInHeap } from '../../../../actors/basics/binaryHeap.js';
 import { supports } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { partitionPoint } from '../../../../machines/basics/arrays.js';
-import type { InstanceCondition } from '../../../operations/admin/actorAdmin.js';
+import type { InstanceCondition } from '../../../platform/operations/admin/actorAdmin.js';
 import { limits } from '../../model/limits.js';
 import { type PackedState, parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';

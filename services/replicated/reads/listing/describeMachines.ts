@@ -6,7 +6,7 @@ import type {
   MachineOverview,
   OutlineState,
   OutlineTransition,
-} from '../../../operations/monitoring/machineOverview.js';
+} from '../../../platform/operations/monitoring/machineOverview.js';
 import { publicNameOf } from '../../step/machineVersions.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { followUpEventsOf } from './followUpEvents.js';

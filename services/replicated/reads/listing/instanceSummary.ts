@@ -5,7 +5,7 @@ import type {
   AdminFilter,
   InstanceSummary,
   RepairOperation,
-} from '../../../operations/admin/actorAdmin.js';
+} from '../../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { unpackError } from '../../model/packing/packedState.js';
 import { conditionOf, type Instance, parseAddress } from '../../model/state/instance.js';

@@ -1,7 +1,10 @@
 /** Refuses a filter with a state that no chart has, since it would select nothing in silence. */
 import { matchesState, type StateValue } from 'xstate';
 import { nearestName } from '../../../../machines/basics/nearestName.js';
-import type { ChartOutline, OutlineState } from '../../../operations/admin/chartOutline.js';
+import type {
+  ChartOutline,
+  OutlineState,
+} from '../../../platform/operations/admin/chartOutline.js';
 import type { InstanceFilter } from './listFilter.js';
 
 type Chart = Pick<ChartOutline, 'states'>;

@@ -5,7 +5,7 @@ import type {
   ContextFilter,
   ListOrder,
   RangeFilter,
-} from '../../../operations/admin/actorAdmin.js';
+} from '../../../platform/operations/admin/actorAdmin.js';
 import { resolveAddress } from '../../model/state/instanceCommand.js';
 import {
   allNumbers,

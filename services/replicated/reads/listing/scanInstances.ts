@@ -7,7 +7,7 @@ import type {
   ContextFilter,
   InstanceCondition,
   InstanceSummary,
-} from '../../../operations/admin/actorAdmin.js';
+} from '../../../platform/operations/admin/actorAdmin.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { contextOf, fieldProblemOf, matchesContext } from '../../model/state/fieldIndex.js';
 import { conditionOf, type Instance, parseAddress } from '../../model/state/instance.js';

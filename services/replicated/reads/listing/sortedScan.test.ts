@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import { type ListOptions, replicate } from '../../replicate.js';

@@ -1,7 +1,7 @@
 /** Tests that a native client invents no state, with the machines' code and without it. */
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import type { Replicated } from '../../replicate.js';
 import { replicateStrict } from '../../strictTypes.js';
 import { localServer, patient, stoppedLater } from '../testSupport/localServer.fixture.js';

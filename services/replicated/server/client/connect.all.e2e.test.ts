@@ -6,7 +6,7 @@ import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
 import { createAuthority } from '../../../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { redisClient } from '../../../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { kvServer } from '../../../kv/service/nodeKvServer.js';
 import { replicate } from '../../replicate.js';
 import { devServer } from '../dev/nodeDevServer.js';

@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, it, vi } from 'vitest';
 import { type OutputFrom, setup } from 'xstate';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { type MachinesClient, machinesClient } from './machinesClient.js';
 
 it('types the result of toPromise as the output of the machine', () => {

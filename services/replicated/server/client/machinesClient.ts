@@ -6,7 +6,7 @@ import { type CallOptions } from '../../../../actors/client/asyncClient.js';
 import { flushSenders } from '../../../../actors/client/busySenders.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
-import { type ChartOutline } from '../../../operations/admin/chartOutline.js';
+import { type ChartOutline } from '../../../platform/operations/admin/chartOutline.js';
 import { readCatalog } from '../../admin/createActorAdmin.js';
 import type { FeedOptions, FeedPage } from '../../client/feedTypes.js';
 import type { ActorConnection } from '../../client/followChanges.js';

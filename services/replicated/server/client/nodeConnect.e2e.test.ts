@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { localServer, patient, stoppedLater } from '../testSupport/localServer.fixture.js';

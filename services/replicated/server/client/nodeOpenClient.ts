@@ -6,7 +6,7 @@ import {
   type TcpClientOptions,
 } from '../../../../actors/transport/tcp/nodeTcpClient.js';
 import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptions.js';
-import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
+import type { GroupConnection } from '../../../platform/host/connections/remoteGroup.js';
 import { assertClientVersion } from '../../step/adapting/payloadVersions.js';
 import { type ConnectedClient, machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';

@@ -3,9 +3,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import { type Replicated, replicate } from '../../replicate.js';

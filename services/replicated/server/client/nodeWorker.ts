@@ -8,11 +8,11 @@ import { urgentCall } from '../../../../actors/client/asyncClient.js';
 import { type Clock, systemClock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
 import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
-import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
+import { EventLogger } from '../../../platform/operations/monitoring/eventLogging.js';
 import {
   type MonitoringHandler,
   workerMonitoring,
-} from '../../../operations/monitoring/nodeMonitoringHandler.js';
+} from '../../../platform/operations/monitoring/nodeMonitoringHandler.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { GroupWorker, WorkerPort } from '../../leader/activities/groupWorker.js';
 import { Diagnostics } from '../../leader/diagnostics.js';

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { ScriptedClock } from '../../testSupport/scriptedClock.fixture.js';
 import { machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';

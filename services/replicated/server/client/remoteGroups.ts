@@ -9,19 +9,19 @@ import type { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
-import { memberNames } from '../../../sharding/shards/identity/groupIdentity.js';
-import { shardsAt } from '../../../sharding/shards/moveShards.js';
-import type { Groups } from '../../../sharding/shards/routing/routedConnection.js';
-import { jsonShardCodec } from '../../../sharding/shards/shardCodec.js';
+import type { GroupConnection } from '../../../platform/host/connections/remoteGroup.js';
+import { memberNames } from '../../../platform/sharding/shards/identity/groupIdentity.js';
+import { shardsAt } from '../../../platform/sharding/shards/moveShards.js';
+import type { Groups } from '../../../platform/sharding/shards/routing/routedConnection.js';
+import { jsonShardCodec } from '../../../platform/sharding/shards/shardCodec.js';
 import {
   addressesOf,
   incarnationOf,
   isNewerPlan,
   type ShardConfiguration,
   unplanned,
-} from '../../../sharding/shards/shardConfiguration.js';
-import type { ShardStatus } from '../../../sharding/shards/shardStatus.js';
+} from '../../../platform/sharding/shards/shardConfiguration.js';
+import type { ShardStatus } from '../../../platform/sharding/shards/shardStatus.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import { shardedConnection } from '../../client/shardedConnection.js';
 

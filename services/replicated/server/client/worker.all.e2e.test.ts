@@ -16,7 +16,7 @@ import {
   setup,
 } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import { replicate } from '../../replicate.js';

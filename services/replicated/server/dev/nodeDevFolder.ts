@@ -7,7 +7,7 @@ import { bootstrapServer } from '../../../../actors/bootstrap.js';
 import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
 import { nodeDisk } from '../../../../actors/store/nodeDisk.js';
 import { systemClock } from '../../../../actors/time/clock.js';
-import { writeAtomically } from '../../../operations/backup/nodeBackupFile.js';
+import { writeAtomically } from '../../../platform/operations/backup/nodeBackupFile.js';
 import type { ChartSet, ChartSkeleton } from '../../model/state/storedCharts.js';
 import { storedChartOf } from '../../step/adapting/skeleton.js';
 import { type DevPlatform, devIdentity } from './devStore.js';

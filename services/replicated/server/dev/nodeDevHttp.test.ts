@@ -3,7 +3,7 @@ import { request, Server } from 'node:http';
 import { createConnection } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { Monitor } from '../../../operations/monitoring/monitor.js';
+import { Monitor } from '../../../platform/operations/monitoring/monitor.js';
 import { replicate } from '../../replicate.js';
 import { HttpEndpoint } from '../../web/server/httpEndpoint.js';
 import { connect } from '../client/nodeConnect.js';

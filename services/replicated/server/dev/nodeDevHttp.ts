@@ -3,9 +3,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { oneLine } from '../../../../actors/basics/sanitizeText.js';
 import { internalsOf, type Server } from '../../../../actors/server.js';
-import { HttpListener } from '../../../operations/http/nodeHttpListener.js';
-import { isLocalHost } from '../../../operations/http/requestOrigin.js';
-import { createMonitoringHandler } from '../../../operations/monitoring/nodeMonitoringHandler.js';
+import { HttpListener } from '../../../platform/operations/http/nodeHttpListener.js';
+import { isLocalHost } from '../../../platform/operations/http/requestOrigin.js';
+import { createMonitoringHandler } from '../../../platform/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { Replicated } from '../../replicate.js';

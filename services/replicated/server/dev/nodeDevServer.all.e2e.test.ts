@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createActor, createMachine, waitFor } from 'xstate';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';

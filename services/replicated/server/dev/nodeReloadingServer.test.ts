@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Subject } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { HttpListener } from '../../../operations/http/nodeHttpListener.js';
+import { HttpListener } from '../../../platform/operations/http/nodeHttpListener.js';
 import { replicate } from '../../replicate.js';
 import { patient, stoppedLater, temporaryFolder } from '../testSupport/localServer.fixture.js';
 import type { DevServerOptions } from './devServer.js';

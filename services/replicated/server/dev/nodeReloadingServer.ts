@@ -11,7 +11,7 @@ import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import { systemClock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
-import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
+import { EventLogger } from '../../../platform/operations/monitoring/eventLogging.js';
 import type { Replicated } from '../../replicate.js';
 import type { DevServer, DevServerOptions } from './devServer.js';
 import { DevStore, unfitText } from './devStore.js';

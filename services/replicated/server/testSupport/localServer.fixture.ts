@@ -2,7 +2,7 @@
 import { onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../../../actors/testSupport/nodeBuiltins.fixture.js';
 import { freeBasePort } from '../../../../cli/freePorts.js';
-import { hangTimeoutMs } from '../../../../properties/evidence/testSupport/eventually.js';
+import { hangTimeoutMs } from '../../../../testSupport/eventually.js';
 import type { Replicated } from '../../replicate.js';
 import type { ServeMachinesOptions } from '../machineServer.js';
 import { serveMachines } from '../nodeServeMachines.js';

@@ -3,7 +3,7 @@ import { setImmediate as nextTick } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import { bootstrapServer } from '../../../../actors/bootstrap.js';
 import { memoryStore } from '../../../../actors/store/memoryStore.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import type { ChartSet } from '../../model/state/storedCharts.js';
 import type { Replicated } from '../../replicate.js';
 import { DevStore, devIdentity } from '../dev/devStore.js';

@@ -6,11 +6,8 @@
  * exactly the instances that cannot be adapted.
  */
 
-import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { stepSemanticsOf } from '../../log/stepSemanticsOf.js';

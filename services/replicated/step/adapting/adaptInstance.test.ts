@@ -14,7 +14,7 @@ import {
   stopChild,
 } from 'xstate';
 import { activeStateNodes } from '../../../../machines/xstate/xstateInternals.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { buildMachine, chartFamily, eventTypes } from '../../testSupport/randomCharts.fixture.js';

@@ -8,8 +8,8 @@
 
 import { assign, createMachine, raise } from 'xstate';
 import { sleep } from '../../../../actors/time/retry.js';
-import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import { checkEqual } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../../testSupport/runs/dice.js';
+import { checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { type OfferedAttempt } from '../../leader/activities/activityRun.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, fromCallback, raise, setup, spawnChild } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { toStored } from '../../model/state/commandCodec.js';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { redisClient } from '../../../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
+import { eventually } from '../../../../testSupport/eventually.js';
 import { shardOf } from '../../log/sharding/shardsOfRequest.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { serveMachines } from '../../server/nodeServeMachines.js';

@@ -7,11 +7,8 @@
  * work that is not pending, and a held instance resumes where it was.
  */
 import { type AnyStateMachine, assign, createMachine, initialTransition } from 'xstate';
-import type { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import type { Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { toStored } from '../../model/state/commandCodec.js';

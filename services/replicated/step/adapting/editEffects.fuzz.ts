@@ -20,11 +20,8 @@ import {
   sendTo,
   spawnChild,
 } from 'xstate';
-import type { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import type { Dice } from '../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { replicate } from '../../replicate.js';

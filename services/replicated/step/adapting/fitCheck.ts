@@ -7,7 +7,7 @@
  */
 
 import type { Clock } from '../../../../actors/time/clock.js';
-import type { MemorySize } from '../../../operations/memory/processMemory.js';
+import type { MemorySize } from '../../../platform/operations/memory/processMemory.js';
 import { type Instance, parseAddress } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';

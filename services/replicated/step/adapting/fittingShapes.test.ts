@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createMachine, fromPromise, fromTransition } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import type { Instance } from '../../model/state/instance.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';

@@ -1,5 +1,5 @@
 /** Decides before a migration whether the adapted instances will fit into a server's memory. */
-import type { MemorySize } from '../../../operations/memory/processMemory.js';
+import type { MemorySize } from '../../../platform/operations/memory/processMemory.js';
 import { bytesOf, heapBytesOf, type SizedInstance } from '../../model/state/instanceBytes.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { describeUsage, type GroupMemory } from '../../model/state/memoryBudget.js';

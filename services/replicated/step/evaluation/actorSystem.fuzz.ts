@@ -4,9 +4,9 @@
  * charts that depend on the identity and the classes of their values.
  */
 import { type AnyStateMachine, assign, createActor, createMachine, fromTransition } from 'xstate';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import { checkEqual } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { thrownBy } from '../../../../properties/evidence/searches/components/checks.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { limits } from '../../model/limits.js';
 import { copyJson } from '../../model/packing/pack.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';

@@ -15,12 +15,12 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+} from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { withClusterTime } from '../../client/clusterTime.js';
 import { pack } from '../../model/packing/pack.js';
 import { withActors } from '../../model/packing/packExtensions.js';

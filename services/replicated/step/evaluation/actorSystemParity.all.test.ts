@@ -1,6 +1,6 @@
 /** A differential test: random charts behave in an instance as they do under `createActor`. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import type { ComputedDraft } from '../../model/stepResult.js';
 import { DraftedInstance } from '../../testSupport/drafts.fixture.js';

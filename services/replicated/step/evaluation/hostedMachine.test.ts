@@ -14,7 +14,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { stepSemanticsOf } from '../../log/stepSemanticsOf.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, enqueueActions, spawnChild } from 'xstate';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import { replicate } from '../../replicate.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';

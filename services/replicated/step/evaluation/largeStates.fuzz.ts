@@ -1,7 +1,7 @@
 /** Random changes of a large state must give the same results with its cache as without it. */
 import { assign, createMachine, emit, enqueueActions, raise } from 'xstate';
-import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import { checkEqual } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { Dice } from '../../../../testSupport/runs/dice.js';
+import { checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { type Draft } from '../../model/stepResult.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { stepDraft } from './instanceDraft.js';

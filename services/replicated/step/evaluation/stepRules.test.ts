@@ -2,12 +2,12 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine, enqueueActions, fromCallback, fromTransition } from 'xstate';
+import { thrownBy } from '../../../../properties/evidence/searches/components/checks.js';
+import { times } from '../../../../properties/evidence/searches/components/draws.js';
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
-import { times } from '../../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';

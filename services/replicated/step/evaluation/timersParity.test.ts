@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { assign, cancel, createActor, raise, SimulatedClock, setup } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 
 type Ring = { readonly type: 'ring'; readonly name: string };

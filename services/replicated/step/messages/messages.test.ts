@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, enqueueActions, setup } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../testSupport/sampling.js';
 import { parseAddress } from '../../model/state/instance.js';
 import { messageLimits } from '../../model/state/outbox.js';
 import { inSandbox } from '../../sandbox/sandbox.js';

@@ -4,15 +4,15 @@ import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../../../actors/cluster.js';
-import { fromFirstVersion } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   assertActorLaws,
   searchActors,
 } from '../../../../properties/services/actors/assertActorLaws.js';
-import { checkChart } from '../../../../testing/checkChart.js';
-import { testPaths } from '../../../../testing/testPaths.js';
-import { sharded } from '../../../sharding/shards/sharded.js';
-import { ShardedClient } from '../../../sharding/shards/shardedClient.js';
+import { checkChart } from '../../../../testing/charts/checkChart.js';
+import { testPaths } from '../../../../testing/charts/testPaths.js';
+import { fromFirstVersion } from '../../../../testSupport/runs/programChecks.js';
+import { sharded } from '../../../platform/sharding/shards/sharded.js';
+import { ShardedClient } from '../../../platform/sharding/shards/shardedClient.js';
 import { replicate } from '../../replicate.js';
 import { patient } from '../../server/testSupport/localServer.fixture.js';
 import { reply } from './reply.js';

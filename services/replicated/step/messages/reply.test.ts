@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { type AnyStateMachine, assign, type EventFromLogic, setup } from 'xstate';
-import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import type {
   ExecuteOptions,
   ExecuteResult,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { checkedConfig } from '../../../loading/charts/checkedConfig.js';
+import { checkedConfig } from '../../../../diagram/loading/checkedConfig.js';
 import { replicate } from '../../replicate.js';
 
 const nested = (depth: number): object =>

@@ -1,10 +1,7 @@
 /** Fuzzes the check with which `replicate` refuses unsafe charts. */
 import { assign, createMachine, fromCallback, fromPromise, log, spawnChild } from 'xstate';
-import type { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  checkEqual,
-  outcomeOf,
-} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import type { Dice } from '../../../../testSupport/runs/dice.js';
+import { checkEqual, outcomeOf } from '../../../../testSupport/runs/programChecks.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../activity.js';
 

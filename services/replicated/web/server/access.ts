@@ -11,7 +11,7 @@ import type {
   SnapshotFrom,
 } from 'xstate';
 import type { RaftError, RejectionReason } from '../../../../actors/raftError.js';
-import type { WebRequest } from '../../../operations/http/httpExchange.js';
+import type { WebRequest } from '../../../platform/operations/http/httpExchange.js';
 import { type Extension, type Packed, pack } from '../../model/packing/pack.js';
 import { packError } from '../../model/packing/packedState.js';
 import { withoutBuffers } from '../../model/packing/tagPaths.js';

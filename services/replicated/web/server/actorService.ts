@@ -6,7 +6,7 @@ import { Deadline } from '../../../../actors/client/deadline.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
-import type { WebRequest } from '../../../operations/http/httpExchange.js';
+import type { WebRequest } from '../../../platform/operations/http/httpExchange.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
 import {

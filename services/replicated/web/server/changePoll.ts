@@ -5,7 +5,7 @@
  */
 import type { EventObject } from 'xstate';
 import type { Clock } from '../../../../actors/time/clock.js';
-import type { WebRequest } from '../../../operations/http/httpExchange.js';
+import type { WebRequest } from '../../../platform/operations/http/httpExchange.js';
 import { storeMigration } from '../../client/storeMigration.js';
 import { unpack } from '../../model/packing/pack.js';
 import type { InstanceChange, InstanceChanges } from '../../model/state/instanceCommand.js';

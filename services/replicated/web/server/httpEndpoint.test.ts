@@ -2,8 +2,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import type { HttpExchange } from '../../../operations/http/httpExchange.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
+import type { HttpExchange } from '../../../platform/operations/http/httpExchange.js';
 import { level7MissingMessage } from '../../model/state/instanceCommand.js';
 import { decodeEvent } from '../parseRequest.js';
 import { createEndpoint } from '../webHandler.js';

@@ -6,8 +6,8 @@ import type {
   HttpExchange,
   ResponseHeaders,
   WebRequest,
-} from '../../../operations/http/httpExchange.js';
-import { isCrossOrigin } from '../../../operations/http/requestOrigin.js';
+} from '../../../platform/operations/http/httpExchange.js';
+import { isCrossOrigin } from '../../../platform/operations/http/requestOrigin.js';
 import { RejectedRequest, toWireError } from '../clientError.js';
 import { parseRequest } from '../parseRequest.js';
 import { hostHeader, statusOf, type WireError } from '../protocol.js';

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { WatchOptions } from '../../../../actors/client/asyncClient.js';
-import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { flushPromises } from '../../testSupport/simulatedClients.fixture.js';
 import { SharedWatches } from './sharedWatches.js';
 

@@ -2,16 +2,17 @@
  * The console: the live view's page for replicated actors. From left to right it shows the machines
  * with their counts, the instances of a machine or state, and one instance with its history.
  *
- * It polls the administration interface (`services/operations/admin/actorAdmin.ts`), and holds only
- * one page of instances. Keys, contexts and errors are user data, and are rendered only as text.
+ * It polls the administration interface (`services/platform/operations/admin/actorAdmin.ts`), and
+ * holds only one page of instances. Keys, contexts and errors are user data, and are rendered only
+ * as text.
  */
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import type {
   MachineSummary,
   WorkerSummary,
-} from '../../../../services/operations/admin/actorAdmin.js';
-import { AdminHttpError } from '../../../../services/operations/admin/httpAdmin.js';
+} from '../../../../services/platform/operations/admin/actorAdmin.js';
+import { AdminHttpError } from '../../../../services/platform/operations/admin/httpAdmin.js';
 import { Scroller } from '../../../components/panels.js';
 import { ThemeButton } from '../../../components/parts.js';
 import { StateChart } from '../../../components/StateChart.js';

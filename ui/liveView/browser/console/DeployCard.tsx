@@ -4,7 +4,7 @@ import {
   codeText,
   type DeployProgress,
   type GroupProgress,
-} from '../../../../services/operations/admin/deployProgress.js';
+} from '../../../../services/platform/operations/admin/deployProgress.js';
 import { countText } from '../formats.js';
 import { usePoll } from './usePoll.js';
 

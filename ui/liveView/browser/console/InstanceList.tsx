@@ -5,7 +5,7 @@ import type {
   AdminListFilter,
   InstanceSummary,
   MachineSummary,
-} from '../../../../services/operations/admin/actorAdmin.js';
+} from '../../../../services/platform/operations/admin/actorAdmin.js';
 import { stateText } from '../../statePaths.js';
 import { countText } from '../formats.js';
 import type { Repairs } from './repairs.js';

@@ -1,13 +1,13 @@
 /** One instance: its repairs, its chart and history, its context, and what it waits for. */
 import type { ComponentChildren, JSX } from 'preact';
-import { waitTexts } from '../../../../services/operations/admin/activityWaits.js';
+import { waitTexts } from '../../../../services/platform/operations/admin/activityWaits.js';
 import type {
   DeadLetter,
   InstanceDescription,
   InstanceName,
   MachineSummary,
-} from '../../../../services/operations/admin/actorAdmin.js';
-import type { AdminHttpError } from '../../../../services/operations/admin/httpAdmin.js';
+} from '../../../../services/platform/operations/admin/actorAdmin.js';
+import type { AdminHttpError } from '../../../../services/platform/operations/admin/httpAdmin.js';
 import { childText, eventText, stateText } from '../../statePaths.js';
 import { countText, jsonText, timeText } from '../formats.js';
 import { ActionButton } from './dialogs.js';

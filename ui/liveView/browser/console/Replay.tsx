@@ -4,8 +4,8 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import type {
   ActiveStates,
   HistoryEntry,
-} from '../../../../services/operations/admin/actorAdmin.js';
-import type { ChartOutline } from '../../../../services/operations/monitoring/machineOverview.js';
+} from '../../../../services/platform/operations/admin/actorAdmin.js';
+import type { ChartOutline } from '../../../../services/platform/operations/monitoring/machineOverview.js';
 import { Icon } from '../../../components/parts.js';
 import { StateChart } from '../../../components/StateChart.js';
 import { columnLayout } from '../../columnLayout.js';

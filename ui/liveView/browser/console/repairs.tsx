@@ -13,9 +13,9 @@ import type {
   MachineSummary,
   RepairOutcome,
   RepairResult,
-} from '../../../../services/operations/admin/actorAdmin.js';
-import { repeatedIdReason } from '../../../../services/operations/admin/actorAdmin.js';
-import { AdminHttpError } from '../../../../services/operations/admin/httpAdmin.js';
+} from '../../../../services/platform/operations/admin/actorAdmin.js';
+import { repeatedIdReason } from '../../../../services/platform/operations/admin/actorAdmin.js';
+import { AdminHttpError } from '../../../../services/platform/operations/admin/httpAdmin.js';
 import { countText } from '../formats.js';
 import { Field, type Fields, Form, useDialogs } from './dialogs.js';
 import { select, selectionOf } from './selection.js';

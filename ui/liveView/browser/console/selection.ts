@@ -3,7 +3,7 @@ import {
   type InstanceCondition,
   instanceConditions,
   type ListOrder,
-} from '../../../../services/operations/admin/actorAdmin.js';
+} from '../../../../services/platform/operations/admin/actorAdmin.js';
 
 export interface Selection extends ListOrder {
   /** Lists the instances of all machines. `machine` then only belongs to `key`. */

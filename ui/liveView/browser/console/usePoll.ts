@@ -1,7 +1,10 @@
 /** Calls the administration interface of the process that served the page. */
 import { useEffect, useState } from 'preact/hooks';
-import type { ActorAdmin } from '../../../../services/operations/admin/actorAdmin.js';
-import { AdminHttpError, httpAdmin } from '../../../../services/operations/admin/httpAdmin.js';
+import type { ActorAdmin } from '../../../../services/platform/operations/admin/actorAdmin.js';
+import {
+  AdminHttpError,
+  httpAdmin,
+} from '../../../../services/platform/operations/admin/httpAdmin.js';
 
 const pollIntervalMs = 1_000;
 /** How long a poll may take before the page warns that its values are out of date. */

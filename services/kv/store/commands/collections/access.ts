@@ -1,8 +1,12 @@
 /** Helpers to define commands on collections, open their keys, and split long work into slices. */
 
-import type { CommandGroup } from '../../../../host/protocol/commandInfo.js';
-import { ReplyError, stringTooLong, wrongType } from '../../../../host/protocol/errors.js';
-import { isPauseDue } from '../../../../host/protocol/workMeter.js';
+import type { CommandGroup } from '../../../../platform/redis/protocol/commandInfo.js';
+import {
+  ReplyError,
+  stringTooLong,
+  wrongType,
+} from '../../../../platform/redis/protocol/errors.js';
+import { isPauseDue } from '../../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { collectionValue, sequenceOf, writableSequenceOf } from '../../collections/collection.js';
 import { Sequence } from '../../collections/sequence.js';

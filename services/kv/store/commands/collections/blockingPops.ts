@@ -4,15 +4,15 @@
  * (`../../../redis/blocking/waiters.ts`).
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { hasArity } from '../../../../host/protocol/commandInfo.js';
-import { FieldReader } from '../../../../host/protocol/fields.js';
+import { hasArity } from '../../../../platform/redis/protocol/commandInfo.js';
+import { FieldReader } from '../../../../platform/redis/protocol/fields.js';
 import {
   array,
   errorReply,
   integer,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
+} from '../../../../platform/redis/protocol/reply.js';
 import { noExpiry } from '../../record.js';
 import type { Arguments } from '../arguments.js';
 import {

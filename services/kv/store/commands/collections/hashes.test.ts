@@ -1,6 +1,6 @@
 /** The commands on hashes. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
-import { slow } from '../../../../../properties/evidence/testSupport/sampling.js';
+import { slow } from '../../../../../testSupport/sampling.js';
 import { TestStore } from '../../../testSupport/testStore.fixture.js';
 import {
   expectTranscript,

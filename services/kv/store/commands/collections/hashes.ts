@@ -6,9 +6,9 @@ import {
   wouldBeInfinite,
   wouldOverflow,
   wrongArity,
-} from '../../../../host/protocol/errors.js';
-import { addIntegers, parseInteger } from '../../../../host/protocol/integer.js';
-import { latin1, latin1Bytes } from '../../../../host/protocol/latin1.js';
+} from '../../../../platform/redis/protocol/errors.js';
+import { addIntegers, parseInteger } from '../../../../platform/redis/protocol/integer.js';
+import { latin1, latin1Bytes } from '../../../../platform/redis/protocol/latin1.js';
 import {
   bulk,
   errorReply,
@@ -16,7 +16,7 @@ import {
   ok,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
+} from '../../../../platform/redis/protocol/reply.js';
 import { type ByteSpan, spanOf } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry, valueOfEntry } from '../../collections/memberTable.js';
 import { valueType } from '../../record.js';

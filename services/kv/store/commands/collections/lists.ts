@@ -1,6 +1,6 @@
 /** The commands on lists. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { noSuchKey, syntaxError, wrongArity } from '../../../../host/protocol/errors.js';
+import { noSuchKey, syntaxError, wrongArity } from '../../../../platform/redis/protocol/errors.js';
 import {
   array,
   errorReply,
@@ -9,7 +9,7 @@ import {
   nilArray,
   ok,
   type Reply,
-} from '../../../../host/protocol/reply.js';
+} from '../../../../platform/redis/protocol/reply.js';
 import { areSpansEqual, type ByteSpan } from '../../byteSpan.js';
 import type { Sequence } from '../../collections/sequence.js';
 import { valueType } from '../../record.js';

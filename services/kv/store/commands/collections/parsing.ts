@@ -4,9 +4,9 @@ import {
   notAnInteger,
   ReplyError,
   syntaxError,
-} from '../../../../host/protocol/errors.js';
-import { integerMax, integerMin } from '../../../../host/protocol/integer.js';
-import { errorReply, type Reply } from '../../../../host/protocol/reply.js';
+} from '../../../../platform/redis/protocol/errors.js';
+import { integerMax, integerMin } from '../../../../platform/redis/protocol/integer.js';
+import { errorReply, type Reply } from '../../../../platform/redis/protocol/reply.js';
 import type { Arguments } from '../arguments.js';
 
 export function fail(reply: Reply): never {

@@ -1,8 +1,8 @@
 /** Builds replies from the entries of a collection, within the limit on a reply's size. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { ArrayBuilder } from '../../../../host/protocol/arrayBuilder.js';
-import { fieldSize } from '../../../../host/protocol/fields.js';
-import { bulk, nil, type Reply, replyType } from '../../../../host/protocol/reply.js';
+import { ArrayBuilder } from '../../../../platform/redis/protocol/arrayBuilder.js';
+import { fieldSize } from '../../../../platform/redis/protocol/fields.js';
+import { bulk, nil, type Reply, replyType } from '../../../../platform/redis/protocol/reply.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import type { Cursor } from '../../collections/sequence.js';
 import type { Arguments } from '../arguments.js';

@@ -1,10 +1,15 @@
 /** Random elements, for HRANDFIELD, SRANDMEMBER, ZRANDMEMBER and SPOP. */
 
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../../host/protocol/errors.js';
-import { integerMax } from '../../../../host/protocol/integer.js';
-import { errorReply, nil, type Reply, replyType } from '../../../../host/protocol/reply.js';
-import { charge } from '../../../../host/protocol/workMeter.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
+import { integerMax } from '../../../../platform/redis/protocol/integer.js';
+import {
+  errorReply,
+  nil,
+  type Reply,
+  replyType,
+} from '../../../../platform/redis/protocol/reply.js';
+import { charge } from '../../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import type { Arguments } from '../arguments.js';
 import { type CommandContext, keysPerStep, replyTooLong } from '../command.js';

@@ -5,17 +5,17 @@
  */
 
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../../host/protocol/errors.js';
-import { Glob, mayBeSlowGlob } from '../../../../host/protocol/globMatch.js';
-import { latin1 } from '../../../../host/protocol/latin1.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
+import { Glob, mayBeSlowGlob } from '../../../../platform/redis/protocol/globMatch.js';
+import { latin1 } from '../../../../platform/redis/protocol/latin1.js';
 import {
   array,
   bulkText,
   emptyArray,
   errorReply,
   type Reply,
-} from '../../../../host/protocol/reply.js';
-import { chargeScan, isPauseDue } from '../../../../host/protocol/workMeter.js';
+} from '../../../../platform/redis/protocol/reply.js';
+import { chargeScan, isPauseDue } from '../../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { newEntry, readUint32 } from '../../collections/entryBuilder.js';
 import { memberOfEntry } from '../../collections/memberTable.js';

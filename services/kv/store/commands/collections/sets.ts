@@ -1,17 +1,17 @@
 /** The commands on sets. */
 
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../../host/protocol/errors.js';
-import { FieldReader } from '../../../../host/protocol/fields.js';
-import { parseInteger } from '../../../../host/protocol/integer.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
+import { FieldReader } from '../../../../platform/redis/protocol/fields.js';
+import { parseInteger } from '../../../../platform/redis/protocol/integer.js';
 import {
   errorReply,
   integer,
   nil,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
-import { charge } from '../../../../host/protocol/workMeter.js';
+} from '../../../../platform/redis/protocol/reply.js';
+import { charge } from '../../../../platform/redis/protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry } from '../../collections/memberTable.js';
 import { valueType } from '../../record.js';

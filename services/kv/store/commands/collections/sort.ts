@@ -5,17 +5,17 @@
  */
 
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { limitError, syntaxError, wrongType } from '../../../../host/protocol/errors.js';
-import { latin1 } from '../../../../host/protocol/latin1.js';
+import { limitError, syntaxError, wrongType } from '../../../../platform/redis/protocol/errors.js';
+import { latin1 } from '../../../../platform/redis/protocol/latin1.js';
 import {
   errorReply,
   integer,
   nil,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
-import type { Request } from '../../../../host/protocol/request.js';
-import { charge, chargeScan } from '../../../../host/protocol/workMeter.js';
+} from '../../../../platform/redis/protocol/reply.js';
+import type { Request } from '../../../../platform/redis/protocol/request.js';
+import { charge, chargeScan } from '../../../../platform/redis/protocol/workMeter.js';
 import { areSpansEqual, type ByteSpan, spanOf } from '../../byteSpan.js';
 import { sequenceOf } from '../../collections/collection.js';
 import {

@@ -1,7 +1,7 @@
 /** Union, intersection and difference of sorted sets. An operand may be a set, with scores of 1. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../../host/protocol/errors.js';
-import { errorReply, integer } from '../../../../host/protocol/reply.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
+import { errorReply, integer } from '../../../../platform/redis/protocol/reply.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { MemberTable, memberOfEntry } from '../../collections/memberTable.js';
 import type { Cursor } from '../../collections/sequence.js';

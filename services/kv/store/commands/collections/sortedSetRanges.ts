@@ -1,7 +1,12 @@
 /** Parses ranges of a sorted set (by rank, score or member), and builds the replies to them. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError } from '../../../../host/protocol/errors.js';
-import { double, errorReply, type Reply, replyType } from '../../../../host/protocol/reply.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
+import {
+  double,
+  errorReply,
+  type Reply,
+  replyType,
+} from '../../../../platform/redis/protocol/reply.js';
 import { memberOf, type SortedSet, scoreOf } from '../../collections/sortedSet.js';
 import type { Arguments } from '../arguments.js';
 import type { CommandContext } from '../command.js';

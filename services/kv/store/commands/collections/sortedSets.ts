@@ -1,7 +1,7 @@
 /** The commands on sorted sets. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { syntaxError, wrongArity } from '../../../../host/protocol/errors.js';
-import { formatDouble } from '../../../../host/protocol/formatDouble.js';
+import { syntaxError, wrongArity } from '../../../../platform/redis/protocol/errors.js';
+import { formatDouble } from '../../../../platform/redis/protocol/formatDouble.js';
 import {
   array,
   bulkText,
@@ -12,7 +12,7 @@ import {
   nilArray,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
+} from '../../../../platform/redis/protocol/reply.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import {
   indexTag,

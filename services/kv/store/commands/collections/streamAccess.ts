@@ -1,11 +1,11 @@
 /** Opens streams and their consumer groups, and builds the replies that their commands share. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { ArrayBuilder } from '../../../../host/protocol/arrayBuilder.js';
-import { limitError } from '../../../../host/protocol/errors.js';
-import { FieldReader } from '../../../../host/protocol/fields.js';
-import { latin1, latin1Bytes } from '../../../../host/protocol/latin1.js';
-import { array, bulk, type Reply, replyType } from '../../../../host/protocol/reply.js';
-import { isPauseDue } from '../../../../host/protocol/workMeter.js';
+import { ArrayBuilder } from '../../../../platform/redis/protocol/arrayBuilder.js';
+import { limitError } from '../../../../platform/redis/protocol/errors.js';
+import { FieldReader } from '../../../../platform/redis/protocol/fields.js';
+import { latin1, latin1Bytes } from '../../../../platform/redis/protocol/latin1.js';
+import { array, bulk, type Reply, replyType } from '../../../../platform/redis/protocol/reply.js';
+import { isPauseDue } from '../../../../platform/redis/protocol/workMeter.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { ConsumerGroup, nameBytesMax } from '../../collections/consumerGroups.js';
 import { formatId, idBytes, idOf, Stream, type StreamId } from '../../collections/stream.js';

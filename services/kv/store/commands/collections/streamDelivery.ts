@@ -4,7 +4,7 @@
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../../actors/capabilities.js';
-import { syntaxError } from '../../../../host/protocol/errors.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
 import {
   array,
   errorReply,
@@ -12,8 +12,8 @@ import {
   nilArray,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
-import { chargeAllocation, isPauseDue } from '../../../../host/protocol/workMeter.js';
+} from '../../../../platform/redis/protocol/reply.js';
+import { chargeAllocation, isPauseDue } from '../../../../platform/redis/protocol/workMeter.js';
 import type { ConsumerGroup, PendingEntry } from '../../collections/consumerGroups.js';
 import { idMax, Stream, type StreamId } from '../../collections/stream.js';
 import { StreamLag } from '../../collections/streamLag.js';

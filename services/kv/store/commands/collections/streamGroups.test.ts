@@ -1,7 +1,7 @@
 /** What the comparison with Redis cannot show of consumer groups: times, limits and storage. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../../../properties/evidence/testSupport/sampling.js';
-import { latin1Bytes } from '../../../../host/protocol/latin1.js';
+import { slow } from '../../../../../testSupport/sampling.js';
+import { latin1Bytes } from '../../../../platform/redis/protocol/latin1.js';
 import { LimitedStore } from '../../../testSupport/limitedStore.fixture.js';
 import { plainReply, TestStore } from '../../../testSupport/testStore.fixture.js';
 import { expectTranscript, fill, numbers } from '../../../testSupport/transcript.fixture.js';

@@ -4,9 +4,9 @@
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../../actors/capabilities.js';
-import { notAnInteger } from '../../../../host/protocol/errors.js';
-import { errorReply, integer, ok, type Reply } from '../../../../host/protocol/reply.js';
-import { isPauseDue } from '../../../../host/protocol/workMeter.js';
+import { notAnInteger } from '../../../../platform/redis/protocol/errors.js';
+import { errorReply, integer, ok, type Reply } from '../../../../platform/redis/protocol/reply.js';
+import { isPauseDue } from '../../../../platform/redis/protocol/workMeter.js';
 import { ConsumerGroup } from '../../collections/consumerGroups.js';
 import { idMax, Stream } from '../../collections/stream.js';
 import type { Arguments } from '../arguments.js';

@@ -1,7 +1,7 @@
 /** The commands that describe streams and their consumer groups: XINFO and XPENDING. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { capabilities } from '../../../../../actors/capabilities.js';
-import { noSuchKey, syntaxError } from '../../../../host/protocol/errors.js';
+import { noSuchKey, syntaxError } from '../../../../platform/redis/protocol/errors.js';
 import {
   array,
   emptyArray,
@@ -11,8 +11,8 @@ import {
   nil,
   nilArray,
   type Reply,
-} from '../../../../host/protocol/reply.js';
-import { charge } from '../../../../host/protocol/workMeter.js';
+} from '../../../../platform/redis/protocol/reply.js';
+import { charge } from '../../../../platform/redis/protocol/workMeter.js';
 import {
   type Consumer,
   ConsumerGroup,

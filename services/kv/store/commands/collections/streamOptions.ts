@@ -1,8 +1,8 @@
 /** Parses stream ids, and the options of XADD, XTRIM, XREAD and XREADGROUP. */
-import { syntaxError } from '../../../../host/protocol/errors.js';
-import { latin1 } from '../../../../host/protocol/latin1.js';
-import { errorReply } from '../../../../host/protocol/reply.js';
-import type { Request } from '../../../../host/protocol/request.js';
+import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
+import { latin1 } from '../../../../platform/redis/protocol/latin1.js';
+import { errorReply } from '../../../../platform/redis/protocol/reply.js';
+import type { Request } from '../../../../platform/redis/protocol/request.js';
 import { idMax, idPartMax, type StreamId, streamId } from '../../collections/stream.js';
 import type { Arguments } from '../arguments.js';
 import { fail, integerAt } from './parsing.js';

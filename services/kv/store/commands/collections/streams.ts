@@ -5,7 +5,7 @@ import {
   notAnInteger,
   syntaxError,
   wrongArity,
-} from '../../../../host/protocol/errors.js';
+} from '../../../../platform/redis/protocol/errors.js';
 import {
   errorReply,
   integer,
@@ -14,7 +14,7 @@ import {
   ok,
   type Reply,
   replyType,
-} from '../../../../host/protocol/reply.js';
+} from '../../../../platform/redis/protocol/reply.js';
 import { type ByteSpan, spanOf } from '../../byteSpan.js';
 import type { Sequence } from '../../collections/sequence.js';
 import { entryWithId, idMax, Stream, type StreamId, streamId } from '../../collections/stream.js';

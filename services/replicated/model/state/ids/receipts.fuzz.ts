@@ -4,18 +4,15 @@
  * short memory, must keep the retention that the manual states.
  */
 import { createHash } from 'node:crypto';
-import { Dice } from '../../../../../properties/evidence/testSupport/runs/dice.js';
-import {
-  check,
-  checkEqual,
-} from '../../../../../properties/evidence/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { thrownBy } from '../../../../../properties/evidence/searches/components/checks.js';
 import {
   around,
   interleave,
   times,
   withLimits,
-} from '../../../../../properties/evidence/testSupport/searches/components/draws.js';
+} from '../../../../../properties/evidence/searches/components/draws.js';
+import { Dice } from '../../../../../testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../../testSupport/runs/programChecks.js';
 import { emptyStore, scriptedLeader } from '../../../testSupport/stores.fixture.js';
 import { type EventOutcome } from '../instanceCommand.js';
 import { shardOfAddress } from '../shardMapping.js';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { overrideLimits } from '../../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { Dice } from '../../../../../properties/evidence/testSupport/runs/dice.js';
-import { slow } from '../../../../../properties/evidence/testSupport/sampling.js';
+import { overrideLimits } from '../../../../../testSupport/actorProbes/limitOverrides.js';
+import { Dice } from '../../../../../testSupport/runs/dice.js';
+import { slow } from '../../../../../testSupport/sampling.js';
 import { emptyStore, scriptedLeader } from '../../../testSupport/stores.fixture.js';
 import { mixBits } from '../instance.js';
 import { shardOfAddress } from '../shardMapping.js';

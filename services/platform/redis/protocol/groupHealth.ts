@@ -1,0 +1,45 @@
+/**
+ * Encodes the health query. A group's leader answers it locally
+ * (`../../host/group/healthQuery.ts`).
+ */
+import type { ServerId } from '../../../../machines/state/entry.js';
+import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
+import { CommandReader, encodeCommand, reservedOpcodes } from './commandEncoding.js';
+import { bulkText, type Reply, replyType } from './reply.js';
+
+export interface GroupHealth extends DestinationReport {
+  /** The servers that have not answered the leader for some seconds. */
+  readonly silentServers?: readonly ServerId[];
+  /** Whether the group supports collections. False if a server is known to be too old for them. */
+  readonly storesCollections?: boolean;
+  /** The same for the consumer groups of streams. */
+  readonly storesConsumerGroups?: boolean;
+  /** The same for the packed ids of the events of replicated actors. */
+  readonly storesPackedIds?: boolean;
+  /** The lowest feature level of the group's servers, or 0 if unknown. Absent before 0.7.0. */
+  readonly featureLevel?: number;
+  /** What the group's service reports about itself; see `GroupStore.health`. */
+  readonly service?: unknown;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** Encodes the query. `source` is the group, if any, that wants to move slots to the recipient. */
+export function encodeHealthQuery(source = ''): Uint8Array {
+  return encodeCommand(reservedOpcodes.health, 0, encoder.encode(source));
+}
+
+export function sourceOfHealthQuery(query: Uint8Array): string {
+  return decoder.decode(new CommandReader(query).field());
+}
+
+export function encodeHealth(health: GroupHealth): Reply {
+  return bulkText(JSON.stringify(health));
+}
+
+/** Decodes the response. It is empty if the leader runs an older release and returned an error. */
+export function decodeHealth(reply: Reply): GroupHealth {
+  if (reply[0] !== replyType.bulk) return {};
+  return JSON.parse(decoder.decode(reply.subarray(1))) as GroupHealth;
+}
