@@ -25,7 +25,6 @@ describe('an input file', () => {
   it.each<[string, readonly number[], BufferEncoding]>([
     ['UTF-8 with a BOM', [0xef, 0xbb, 0xbf], 'utf8'],
     ['UTF-16 with a BOM', [0xff, 0xfe], 'utf16le'],
-    ['UTF-16 without a BOM', [], 'utf16le'],
   ])('is decoded from %s', (_, bom, encoding) => {
     const path = join(folder, 'text');
     writeFileSync(path, Buffer.from([...bom, ...Buffer.from('{"a":"ä"}', encoding)]));
@@ -35,7 +34,7 @@ describe('an input file', () => {
   it('is rejected with advice if it has another encoding', () => {
     const path = join(folder, 'text');
     writeFileSync(path, 'h\u00e4user', 'latin1');
-    expect(() => inputText(path)).toThrow('not text in UTF-8 or UTF-16; save it as one of them');
+    expect(() => inputText(path)).toThrow('not text in UTF-8; save it as UTF-8');
   });
 
   it('is rejected beyond the limit even if its size is unknown', () => {

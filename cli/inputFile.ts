@@ -1,6 +1,6 @@
 /** Reads the input files of commands, and turns read and parse errors into one-line messages. */
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { likelyEncoding } from '../actors/basics/textEncoding.js';
+import { decodeText } from '../actors/basics/textEncoding.js';
 import { readBlocking } from '../services/mapReduce/tasks/nodeStdinReader.js';
 import { BadInput, parseJson } from '../sim/format/parseJson.js';
 import type { Schema } from '../sim/format/schema.js';
@@ -29,9 +29,9 @@ export function inputText(file: string, bytesMax = defaultBytesMax): string {
   if (bytes === undefined)
     throw inputError(`it has more than ${bytesMax} bytes; give a part of it`);
   try {
-    return new TextDecoder(likelyEncoding(bytes), { fatal: true }).decode(bytes);
+    return decodeText(bytes);
   } catch (error) {
-    throw inputError('it is not text in UTF-8 or UTF-16; save it as one of them', error);
+    throw inputError((error as Error).message, error);
   }
 }
 

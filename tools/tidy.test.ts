@@ -101,8 +101,8 @@ describe('imports', () => {
   const allowed: Readonly<Record<string, readonly string[]>> = {
     machines: ['xstate'],
     actors: ['machines', 'rxjs'],
-    services: ['machines', 'actors', 'xstate', 'get-tsconfig'],
-    sim: ['machines', 'actors', 'services', 'rxjs'],
+    services: ['machines', 'actors', 'xstate', 'get-tsconfig', 'jsonc-parser'],
+    sim: ['machines', 'actors', 'services', 'rxjs', 'jsonc-parser'],
     ui: ['machines', 'actors', 'services', 'sim', 'diagram', 'preact'],
     diagram: ['machines', 'actors', 'services', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { bomEncoding, isSupportedEncoding, likelyEncoding } from './textEncoding.js';
+import { bomEncoding, decodeText, isSupportedEncoding } from './textEncoding.js';
 
 describe('the encoding of a text', () => {
   it.each([
@@ -14,15 +14,20 @@ describe('the encoding of a text', () => {
   });
 
   it.each([
-    ['utf-16le', [0x7b, 0, 0x7d, 0]],
-    ['utf-16be', [0, 0x7b, 0, 0x7d]],
-    ['utf-8', [0xef, 0xbb, 0xbf]],
-    ['utf-16le', [0x31, 0]],
-    ['utf-16be', [0, 0x31]],
-    [undefined, [0x7b, 0x7d]],
-    [undefined, [0]],
-  ])('is likely to be %s', (encoding, bytes) => {
-    expect(likelyEncoding(Uint8Array.from(bytes))).toBe(encoding);
+    Buffer.from('ä€'),
+    Buffer.from('\ufeffä€'),
+    Buffer.from('\ufeffä€', 'utf16le'),
+    Buffer.from('\ufeffä€', 'utf16le').swap16(),
+  ])('is read from file %#', (bytes) => {
+    expect(decodeText(bytes)).toBe('ä€');
+  });
+
+  it.each([
+    ['Latin-1', Buffer.from('häuser', 'latin1')],
+    ['UTF-16 without a BOM', Buffer.from('{}', 'utf16le')],
+    ['UTF-32', Buffer.from(Uint32Array.of(0xfeff, 0x61).buffer)],
+  ])('is refused if it is %s', (_, bytes) => {
+    expect(() => decodeText(bytes)).toThrow('save it as UTF-8');
   });
 
   it('is recognized by any of its labels', () => {

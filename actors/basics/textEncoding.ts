@@ -1,4 +1,7 @@
-/** Detects a text file's encoding from its byte order mark (BOM), which Windows tools write. */
+/**
+ * The one rule for text files: a file has the encoding that its byte order mark (BOM) names, which
+ * Windows tools write, and is otherwise UTF-8.
+ */
 
 /** The `TextDecoder` label of an encoding that has a byte order mark. */
 export type BomEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
@@ -16,12 +19,19 @@ export function bomEncoding(bytes: Uint8Array): BomEncoding | undefined {
   )?.[0];
 }
 
-/** Like `bomEncoding`, but without a BOM it assumes UTF-16 if the first or second byte is zero. */
-export function likelyEncoding(bytes: Uint8Array): BomEncoding | undefined {
-  const [first, second] = bytes;
-  if (bytes.length >= 2 && first !== 0 && second === 0) return 'utf-16le';
-  if (bytes.length >= 2 && first === 0 && second !== 0) return 'utf-16be';
-  return bomEncoding(bytes);
+export const notUtf8Message = 'it is not text in UTF-8; save it as UTF-8';
+
+/** Returns the text of a file, without its BOM. Throws if the bytes are not text by the rule. */
+export function decodeText(bytes: Uint8Array): string {
+  let text: string;
+  try {
+    text = new TextDecoder(bomEncoding(bytes), { fatal: true }).decode(bytes);
+  } catch (cause) {
+    throw new Error(notUtf8Message, { cause });
+  }
+  // UTF-16 without a BOM, and UTF-32, can decode without an error, but then contain zeros.
+  if (text.includes('\0')) throw new Error(notUtf8Message);
+  return text;
 }
 
 /** Whether `TextDecoder` supports this encoding label. Undefined means UTF-8. */

@@ -1,13 +1,11 @@
 /** Expands the patterns of `raftchart diagram`, and finds every machine in the files. */
-import { existsSync, realpathSync, statSync } from 'node:fs';
+
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { globSync, isDynamicPattern } from 'tinyglobby';
+import { bomEncoding } from '../../actors/basics/textEncoding.js';
 import type { ChartOptions } from '../../diagram/chart.js';
-import {
-  modulePattern,
-  readSource,
-  seemsToHoldMachine,
-} from '../../diagram/loading/nodeSourceFiles.js';
+import { modulePattern, seemsToHoldMachine } from '../../diagram/loading/nodeSourceFiles.js';
 import { parameterReason } from '../../diagram/loading/placeholder.js';
 import { badInput } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
@@ -56,10 +54,15 @@ export function noteSkippedTests(args: readonly string[], note: Loading['note'])
     note(`tests and stories are skipped unless named (${tests.length}): ${tests.join(', ')}`);
 }
 
-/** Returns the text of a file, or an empty text if it is unreadable or too large for a source. */
+/**
+ * Returns the text of a file to search in, or an empty text if it is unreadable or too large for a
+ * source. Invalid bytes are replaced, so that such a file with a machine is found, and refused.
+ */
 export function textOf(file: string): string {
   try {
-    return statSync(file).size > sourceBytesMax ? '' : readSource(file);
+    if (statSync(file).size > sourceBytesMax) return '';
+    const bytes = readFileSync(file);
+    return new TextDecoder(bomEncoding(bytes)).decode(bytes);
   } catch {
     return '';
   }

@@ -79,9 +79,9 @@ describe('an app', () => {
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
   });
 
-  it('may be saved as UTF-16 with an upper-case extension', async () => {
+  it('may be saved with a byte-order mark and an upper-case extension', async () => {
     const program = 'export const map = () => [["k", 1]]; export const reduce = () => "ä";';
-    writeFileSync(inFolder('APP.JS'), `\ufeff${program}`, 'utf16le');
+    writeFileSync(inFolder('APP.JS'), `\ufeff${program}`);
     const run = workplace.run('mapreduce', 'run', '--app', 'APP.JS', '--out', 'windows', 'words');
     expect(`${run.stderr}${await run.ended}`).toBe('0');
     expect(readOutputs(inFolder('windows'))).toEqual(['k ä']);

@@ -95,7 +95,7 @@ describe('raftchart check', () => {
     expect(await runCheck(folder)).toEqual([2, `${folder}: it is a folder; ${remedy}`]);
     const bytes = join(folder, 'bytes');
     writeFileSync(bytes, new Uint8Array([0x68, 0xe4]));
-    const line = `${bytes}: it is not text in UTF-8 or UTF-16; save it as one of them`;
+    const line = `${bytes}: it is not text in UTF-8; save it as UTF-8`;
     expect(await runCheck(bytes)).toEqual([2, line]);
   });
 

@@ -1,6 +1,6 @@
 /** Reads the files that can define machines: modules, Vue and Svelte components, and JSON. */
 import { readFileSync } from 'node:fs';
-import { bomEncoding } from '../../actors/basics/textEncoding.js';
+import { decodeText } from '../../actors/basics/textEncoding.js';
 
 export const modulePattern = /\.(?:[cm]?[jt]s|[jt]sx|vue|svelte)$/iu;
 
@@ -21,11 +21,7 @@ export function isJson(file: string): boolean {
 }
 
 export function readSource(file: string): string {
-  return decodeSource(readFileSync(file));
-}
-
-export function decodeSource(bytes: Uint8Array): string {
-  return new TextDecoder(bomEncoding(bytes)).decode(bytes);
+  return decodeText(readFileSync(file));
 }
 
 export interface Script {

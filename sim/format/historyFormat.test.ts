@@ -65,7 +65,7 @@ describe('a history file', () => {
 
   const get = { ...done, input: { type: 'get', key: 'x' } };
   it.each([
-    ['{', 'f, line 2: invalid JSON: expected a name in quotes or }, found the end'],
+    ['{', 'f, line 2: invalid JSON: close brace expected, found the end'],
     [`\n${JSON.stringify(done)}`, 'f, line 2: the line is empty; remove it'],
     [[], 'f, line 2: the line is [], and has to be an object'],
     [{}, 'f, line 2: client is missing, and has to be a whole number from 0'],
@@ -123,7 +123,7 @@ describe('a history file', () => {
   it('is rejected cleanly if it is malicious', slow, () => {
     expect(errorFor('{"__proto__":{},"client":0}')).not.toBe('');
     expect(errorFor({ ...done, input: { type: 'constructor' } })).toContain('input.type');
-    expect(errorFor('['.repeat(100_000))).toContain('expected a value or ], found the end');
+    expect(errorFor('['.repeat(100_000))).toContain('nested too deeply');
     expect(errorFor('['.repeat(100_000) + ']'.repeat(100_000))).toContain('has to be an object');
     expect(errorFor(`{"a\\n${'b'.repeat(2_000)}":1}`)).toContain('is missing');
     expect(errorFor({ ...done, ['a\n\u001b[31m'.repeat(1_000)]: 1 })).toMatch(

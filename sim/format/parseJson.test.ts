@@ -22,8 +22,8 @@ describe('a JSON file', () => {
     expect(() => parseJson(bad, shape, 'f.json')).toThrow(
       new BadInput('f.json, line 5: sizes[1] is 9, and has to be a whole number up to 7'),
     );
-    expect(() => parseJson('{"name"\n x', shape, 'f.json')).toThrow(
-      new BadInput('f.json, line 2: invalid JSON: expected a colon, found x'),
+    expect(() => parseJson('{"name"\n 1', shape, 'f.json')).toThrow(
+      new BadInput('f.json, line 2: invalid JSON: colon expected, found 1'),
     );
     expect(() => parseJson('[]', shape, 'f.json')).toThrow('f.json, line 1: the file is []');
   });
@@ -48,7 +48,7 @@ describe('a file of JSON lines', () => {
   const invalidFiles: readonly (readonly [string, string])[] = [
     ['{"at":1}\n{"at":"2"}', 'h, line 2: at is "2", and has to be a number'],
     ['{"at":1}\n4', 'h, line 2: the line is 4, and has to be an object'],
-    ['{"at":1}\n{\n', 'h, line 2: invalid JSON: expected a name in quotes or }, found the end'],
+    ['{"at":1}\n{\n', 'h, line 2: invalid JSON: close brace expected, found the end'],
     ['{"at":1}\n \n{"at":2}', 'h, line 2: the line is empty; remove it'],
     [
       `{"at":1}\n${'4'.repeat(lineLimits.length + 1)}`,

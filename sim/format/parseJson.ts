@@ -1,8 +1,7 @@
 /** Parses and validates JSON and JSON lines. Each error message is one line with a location. */
 import { oneLine } from '../../actors/basics/sanitizeText.js';
-import { lineOfPath } from './jsonLocation.js';
+import { findSyntaxError, lineOfPath } from './jsonLocation.js';
 import { pathText, type Schema, type ValidationError, validate } from './schema.js';
-import { findSyntaxError } from './syntaxError.js';
 
 const messageLengthMax = 900;
 

@@ -28,7 +28,7 @@ async function generate(
     input: entry,
     platform,
     tsconfig: false,
-    resolve: { extensionAlias: { '.js': ['.ts', '.tsx', '.js'] } },
+    resolve: { extensionAlias: { '.js': ['.ts', '.tsx', '.js'] }, mainFields: ['module', 'main'] },
     transform: { target: 'es2023', jsx: { runtime: 'automatic', importSource: 'preact' } },
     checks: { pluginTimings: false },
     onLog(level, log, handle) {

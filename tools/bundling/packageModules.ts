@@ -7,13 +7,13 @@
  * is minified: a stack trace names the functions, and source maps lead to the TypeScript.
  * Code that no entry point reaches, such as the lab scenarios, stays out of the package.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { type ChunkingContext, type Plugin, RolldownMagicString, rolldown } from 'rolldown';
 import { builtInApps } from '../../services/mapReduce/tasks/nodeLoadApp.js';
 
 /** Development dependencies that ship inside a chunk. Installed, they are ten times as large. */
-const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
+const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps', 'jsonc-parser'];
 
 const xstateCheck = 'services/platform/loading/checkXstateExports.js';
 
@@ -42,6 +42,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     cwd: modules,
     input: Object.fromEntries(entries.map((name) => [name.replace(/\.js$/u, ''), `./${name}`])),
     platform: 'neutral',
+    resolve: { mainFields: ['module'] },
     preserveEntrySignatures: 'allow-extension',
     tsconfig: false,
     external: (name) =>
@@ -218,8 +219,11 @@ function rootFrom(fileName: string): string {
 
 /** Returns a comment with the license of each bundled package that a chunk contains. */
 function licensesOf(project: string, moduleIds: readonly string[]): string {
-  const textOf = (name: string) =>
-    readFileSync(path.join(project, 'node_modules', name, 'LICENSE'), 'utf8');
+  const textOf = (name: string): string => {
+    const folder = path.join(project, 'node_modules', name);
+    const file = readdirSync(folder).find((it) => it.startsWith('LICENSE'))!;
+    return readFileSync(path.join(folder, file), 'utf8');
+  };
   return bundledPackages
     .filter((name) => moduleIds.some((id) => id.split(path.sep).includes(name)))
     .map((name) => `/*! ${name}\n${textOf(name)}*/`)

@@ -15,8 +15,9 @@ export function readSecretFile(path: string): string {
 }
 
 /**
- * Removes byte order marks, blank lines and the white space around lines, and joins the lines with
- * LF. It also restores ASCII text from UTF-16 or UTF-32 that was decoded as UTF-8.
+ * Removes byte order marks, zeros, blank lines and the white space around lines, and joins the
+ * lines with LF. Both ends of a connection derive their proof from the result, so this is part of
+ * the wire protocol: any change would lock out peers whose secret consists of random bytes.
  */
 export function normalizeSecret(text: string): string {
   const textWithoutNuls = text.includes('\0')

@@ -5,9 +5,10 @@ import { Socket } from 'node:net';
 import path from 'node:path';
 import process from 'node:process';
 import { setImmediate as nextTick } from 'node:timers/promises';
+import { decodeText } from '../../../actors/basics/textEncoding.js';
 import { messageOf } from '../../../diagram/loading/nodeModuleRunner.js';
 import { restrictProcess } from '../../../diagram/loading/nodeRestriction.js';
-import { decodeSource, readSource } from '../../../diagram/loading/nodeSourceFiles.js';
+import { readSource } from '../../../diagram/loading/nodeSourceFiles.js';
 import { unknownIn } from '../../../diagram/loading/placeholder.js';
 import { loadFile } from './loadFile.js';
 import {
@@ -28,7 +29,7 @@ function readRevision(file: string, revision: string): string {
   const args = ['show', `${revision}:./${path.basename(file)}`];
   const options = { cwd: path.dirname(file), maxBuffer: Number.POSITIVE_INFINITY };
   const { status, stdout, stderr, error } = unrestricted.spawnSync('git', args, options);
-  if (status === 0) return decodeSource(stdout);
+  if (status === 0) return decodeText(stdout);
   throw new Error(`git: ${error?.message ?? String(stderr).replace('fatal: ', '')}`);
 }
 

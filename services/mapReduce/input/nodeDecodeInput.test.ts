@@ -45,8 +45,6 @@ describe('input as bytes of UTF-8', () => {
     ['CR line ends in compressed UTF-16', gzipSync(littleEndian('\ufeffa\rb\r')), 'a\nb\n'],
     ['CR line ends after a long line', join(longLine, '\rb'), `${longLine}\nb`],
     ['a CR inside a line', join('a\rb\nc\r\n'), 'a\rb\nc\r\n'],
-    ['a stray null byte', join('one\0two\nthree\n'), 'one\0two\nthree\n'],
-    ['a run of null bytes', join('a\n\0\0\0\0\0\0b\n'), 'a\n\0\0\0\0\0\0b\n'],
     ['many null bytes in explicit UTF-8', join('a\0b\0'), 'a\0b\0', 'utf8'],
     ['text that resembles a signature', join('PAR1 BZh9 ORC\n'), 'PAR1 BZh9 ORC\n'],
   ])('is read from %s', async (_, bytes, text, encoding) => {
@@ -67,17 +65,11 @@ describe('input as bytes of UTF-8', () => {
 
 describe('unsupported input', () => {
   it.each<[string, Uint8Array, string?]>([
-    ['iconv -f UTF-32 ', utf32('\ufeffa b\n')],
-    ['iconv -f UTF-32 ', utf32('\ufeffa b\n').swap32()],
-    ['iconv -f UTF-32LE', utf32('a 😀\n')],
-    ['iconv -f UTF-32BE', utf32('a b\n').swap32()],
-    ['--encoding utf-16le', littleEndian('a b')],
-    ['--encoding utf-16le', littleEndian('привет мир')],
-    ['--encoding utf-16le', littleEndian('あいうえお\n')],
-    ['--encoding utf-16le', littleEndian('a b\n'), 'latin1'],
-    ['--encoding utf-16be', littleEndian('a b\n').swap16()],
-    ['--encoding utf-16be', littleEndian('a b\n').swap16(), 'utf-16le'],
-    ['looks like UTF-8', join('a b\n'), 'utf-16le'],
+    ['save it as UTF-8', utf32('\ufeffa b\n')],
+    ['save it as UTF-8', utf32('a b\n').swap32()],
+    ['save it as UTF-8', littleEndian('привет мир')],
+    ['save it as UTF-8', littleEndian('a b\n'), 'latin1'],
+    ['--encoding utf-16le or utf-8', join('one\0two\n')],
     ['tar archive', tar],
     ['zip archive', join('PK\x03\x04')],
     ['7z archive', join("7z\xbc\xaf'\x1c")],

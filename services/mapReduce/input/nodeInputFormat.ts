@@ -3,7 +3,6 @@
  * rejected with an error that names the format. Without this check, much binary data would be
  * mistaken for text.
  */
-import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { bomEncoding } from '../../../actors/basics/textEncoding.js';
 import { JobRefused } from '../job/jobRefused.js';
@@ -89,7 +88,7 @@ export function zstdFrameType(magic: number): 'data' | 'skippable' | undefined {
 
 /**
  * Returns the encoding of uncompressed input, as a `TextDecoder` name. Throws {@link JobRefused} if
- * the input is not text, or evidently has another encoding.
+ * the input is not text.
  */
 export function detectEncoding(head: Buffer, { name, encoding }: InputDescription): string {
   const refuse = (problem: string, remedy: string): never => {
@@ -102,63 +101,14 @@ export function detectEncoding(head: Buffer, { name, encoding }: InputDescriptio
   if (head[0] === 0 && hadoopBlockExtension.test(name)) {
     refuse('is compressed with a Hadoop block codec', unpackWith('hadoop fs -text'));
   }
-  const utf32 = utf32Encoding(head);
-  if (utf32 !== undefined) refuse('is UTF-32', `convert it first, with iconv -f ${utf32} -t UTF-8`);
-  const encodingFromBom = bomEncoding(head);
-  if (encodingFromBom !== undefined) return encodingFromBom;
-  const requestedEncoding = encoding === undefined ? undefined : new TextDecoder(encoding).encoding;
-  const utf16 = utf16Encoding(head);
-  if (utf16 !== undefined && requestedEncoding !== utf16 && requestedEncoding !== 'utf-8') {
-    const remedy = `specify --encoding ${utf16}, or --encoding utf-8 for UTF-8 with null bytes`;
-    refuse('looks like UTF-16 without a byte-order mark', remedy);
+  const decoder = new TextDecoder(bomEncoding(head) ?? encoding);
+  // UTF-16 without a byte-order mark, and UTF-32, can decode without an error, but contain zeros.
+  const allowsZeros = encoding !== undefined && decoder.encoding === 'utf-8';
+  if (!allowsZeros && decoder.decode(head).includes('\0')) {
+    const remedy = 'save it as UTF-8, or name its encoding, as in --encoding utf-16le or utf-8';
+    refuse('contains zero bytes', remedy);
   }
-  if (
-    requestedEncoding?.startsWith('utf-16') &&
-    head.includes('\n') &&
-    !head.includes(0) &&
-    isUtf8(head)
-  ) {
-    refuse(`looks like UTF-8, not ${requestedEncoding}`, 'convert all input to one encoding first');
-  }
-  return requestedEncoding ?? 'utf-8';
-}
-
-/** Returns iconv's name for the encoding if the head is UTF-32, with or without a BOM. */
-function utf32Encoding(head: Buffer): string | undefined {
-  const isText = (read: (offset: number) => number): boolean => {
-    for (let offset = 0; offset + 4 <= head.length; offset += 4) {
-      if (read(offset) < 9 || read(offset) > 0x10ffff) return false;
-    }
-    return true;
-  };
-  if (head.length < 4 || !head.includes(0)) return undefined;
-  if (head.readUInt32LE() === 0xfeff || head.readUInt32BE() === 0xfeff) return 'UTF-32';
-  if (isText((offset) => head.readUInt32LE(offset))) return 'UTF-32LE';
-  return isText((offset) => head.readUInt32BE(offset)) ? 'UTF-32BE' : undefined;
-}
-
-/**
- * Detects UTF-16 without a byte-order mark. Read in the right byte order, UTF-16 text passes one of
- * two tests: most characters are below U+0900, or most 0x0A bytes are part of a line feed. UTF-8
- * with a stray null byte passes neither. Runs of null bytes do not count as UTF-16.
- */
-function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
-  if (!head.includes(0)) return undefined;
-  const score = (read: (offset: number) => number): number => {
-    let [lowCodeUnits, lineFeeds, strayLineFeedBytes] = [0, 0, 0];
-    for (let offset = 0; offset + 2 <= head.length; offset += 2) {
-      const unit = read(offset);
-      if (unit === 0) return 0;
-      if (unit < 0x900) lowCodeUnits++;
-      if (unit === 10) lineFeeds++;
-      else if (head[offset] === 10 || head[offset + 1] === 10) strayLineFeedBytes++;
-    }
-    return lowCodeUnits > head.length / 4 || lineFeeds > strayLineFeedBytes ? lowCodeUnits : 0;
-  };
-  const littleEndianScore = score((offset) => head.readUInt16LE(offset));
-  const bigEndianScore = score((offset) => head.readUInt16BE(offset));
-  if (littleEndianScore === 0 && bigEndianScore === 0) return undefined;
-  return littleEndianScore >= bigEndianScore ? 'utf-16le' : 'utf-16be';
+  return decoder.encoding;
 }
 
 /** Whether UTF-8 text has more lone CR line ends (as on classic Mac OS) than LF line ends. */

@@ -12,21 +12,22 @@ const loader = path.resolve(
 );
 
 it.each([
-  ['app.mjs', Buffer.from('\uFEFFexport default 7;', 'utf16le')],
-  ['app.cjs', Buffer.from('\uFEFFmodule.exports = 7;', 'utf16le')],
-  ['APP.MJS', Buffer.from('export default 7;')],
-])('%s, as Windows saves it, loads without a warning', (name, bytes) => {
+  ['app.mjs', Buffer.from('\uFEFFexport default 7;'), /^7\n$/u],
+  ['APP.MJS', Buffer.from('export default 7;'), /^7\n$/u],
+  ['wide.mjs', Buffer.from('\uFEFFexport default 7;', 'utf16le'), /save it as UTF-8\n$/u],
+  ['latin.mjs', Buffer.from('export default "ä";', 'latin1'), /save it as UTF-8\n$/u],
+])('%s, as Windows saves it, loads or is refused with the remedy', (name, bytes, output) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-import-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(path.join(folder, name), bytes);
   const program = `import('${pathToFileURL(loader).href}')
     .then(({ importModule }) => importModule('${name}'))
-    .then((exports) => console.log(String(exports.default)))`;
+    .then((exports) => console.log(String(exports.default)), (it) => console.log(it.message))`;
   const { stdout, stderr } = spawnSync(process.execPath, ['-e', program], {
     cwd: folder,
     encoding: 'utf8',
   });
-  expect(stdout + stderr).toBe('7\n');
+  expect(stdout + stderr).toMatch(output);
 });
 
 it('a module that never finishes loading is refused', () => {

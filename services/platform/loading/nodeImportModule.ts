@@ -2,30 +2,16 @@
  * The loader of users' modules.
  *
  * `importModule` runs a module as its application would, for `dev`, `serve` and MapReduce. Node's
- * own loader comes first, with any loader that the user registered. It also gets modules in UTF-16
- * or with an upper-case extension (as on Windows). `nodeCompiler.ts` compiles a module that Node
- * cannot parse or link.
+ * own loader comes first, with any loader that the user registered. `nodeCompiler.ts` compiles a
+ * module that Node cannot parse or link.
  *
- * `charts/` uses the same compiler to run only as much of a module as its statecharts need, without
- * side effects. Its entry file is `nodeFindMachines.ts`.
+ * `diagram/loading` uses the same compiler to run only as much of a module as its statecharts need,
+ * without side effects. Its entry file is `nodeFindMachines.ts`.
  */
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
-import nodeModule from 'node:module';
-import path from 'node:path';
+import { isUtf8 } from 'node:buffer';
+import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { bomEncoding } from '../../../actors/basics/textEncoding.js';
-
-/** Node's module format for each extension. */
-const formats: Readonly<Record<string, string>> = {
-  '.mjs': 'module',
-  '.cjs': 'commonjs',
-  '.ts': 'module-typescript',
-  '.mts': 'module-typescript',
-  '.cts': 'commonjs-typescript',
-};
-
-/** The URLs of modules that were already inspected, and got a loader hook if they needed one. */
-const preparedUrls = new Set<string>();
+import { notUtf8Message } from '../../../actors/basics/textEncoding.js';
 
 /** The codes of errors with which Node rejects a module that the compiler may accept. */
 const compilableCodes =
@@ -49,8 +35,10 @@ export function importModule(file: string): Promise<Readonly<Record<string, unkn
 }
 
 async function importOrCompile(file: string): Promise<Readonly<Record<string, unknown>>> {
+  // Node reads every module as UTF-8, and replaces what is invalid.
+  if (!isUtf8(readFileSync(file))) throw new Error(notUtf8Message);
   try {
-    return await importNatively(file);
+    return (await import(pathToFileURL(file).href)) as Record<string, unknown>;
   } catch (error) {
     const { code = '' } = (error ?? {}) as NodeJS.ErrnoException;
     const needsCompiler = /\.(?:[cm]?ts|[jt]sx)$/iu.test(file);
@@ -65,56 +53,4 @@ async function importOrCompile(file: string): Promise<Readonly<Record<string, un
         throw isMissing && !needsCompiler ? error : compilerError;
       });
   }
-}
-
-/** Returns the exports of a module that needs no compiler. Rejects like `import`. */
-async function importNatively(file: string): Promise<Readonly<Record<string, unknown>>> {
-  const { href } = pathToFileURL(file);
-  if (!preparedUrls.has(href)) registerHookIfNeeded(file, href);
-  preparedUrls.add(href);
-  return (await import(href)) as Record<string, unknown>;
-}
-
-type LoadHook = (
-  url: string,
-  context: object,
-  next: (url: string, context: object) => object,
-) => object;
-
-function registerHookIfNeeded(file: string, href: string): void {
-  const extension = path.extname(file);
-  const lowerCaseExtension = extension.toLowerCase();
-  if (extension === lowerCaseExtension && !isUtf16(file)) return;
-  const bytes = readFileSync(file);
-  const source = new TextDecoder(bomEncoding(bytes)).decode(bytes);
-  const isModule = /^\s*(?:import|export)\b/mu.test(source);
-  const format = formats[lowerCaseExtension] ?? (isModule ? 'module' : 'commonjs');
-  const loadResult = { format, source, shortCircuit: true };
-  // Node 20 has only `register`, which Node 26 deprecates.
-  const { registerHooks } = nodeModule as {
-    registerHooks?: (hooks: { load: LoadHook }) => unknown;
-  };
-  if (registerHooks === undefined) return nodeModule.register(hookFor(href, loadResult));
-  registerHooks({
-    load: (url, context, next) => (url.split('?')[0] === href ? loadResult : next(url, context)),
-  });
-}
-
-function isUtf16(file: string): boolean {
-  const descriptor = openSync(file, 'r');
-  try {
-    const bytes = new Uint8Array(3);
-    readSync(descriptor, bytes);
-    return bomEncoding(bytes)?.startsWith('utf-16') === true;
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/** Returns a loader hook module that yields `loadResult` for `href`, and delegates other URLs. */
-function hookFor(href: string, loadResult: object): string {
-  const program = `export const load = (url, context, next) =>
-    url.split('?')[0] === ${JSON.stringify(href)}
-      ? ${JSON.stringify(loadResult)} : next(url, context);`;
-  return `data:text/javascript,${encodeURIComponent(program)}`;
 }

@@ -8,6 +8,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { createPathsMatcher } from 'get-tsconfig';
+import { parse } from 'jsonc-parser';
+import { decodeText } from '../../../actors/basics/textEncoding.js';
 
 /** Returns the absolute paths to try for an import, in order, before the installed packages. */
 export type PathsMatcher = (specifier: string) => readonly string[];
@@ -40,14 +42,10 @@ export function pathsMatcherAt(folder: string): PathsMatcher {
   return (specifier) => matchers.flatMap((matcher) => matcher(specifier));
 }
 
-/** Parses JSON with comments and trailing commas. A missing or broken file defines nothing. */
+/** Parses JSON with comments and trailing commas. A file that cannot be read defines nothing. */
 function readTsconfig(file: string): Tsconfig {
-  const keepStrings = (match: string) => (match.startsWith('"') ? match : '');
   try {
-    const json = readFileSync(file, 'utf8')
-      .replaceAll(/"(?:\\.|[^"\\])*"|\/\/.*|\/\*[\s\S]*?\*\/|^\ufeff/gu, keepStrings)
-      .replaceAll(/"(?:\\.|[^"\\])*"|,(?=\s*[\]}])/gu, keepStrings);
-    return (JSON.parse(json) as Tsconfig | null) ?? {};
+    return (parse(decodeText(readFileSync(file))) as Tsconfig | null | undefined) ?? {};
   } catch {
     return {};
   }
