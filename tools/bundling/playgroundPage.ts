@@ -13,7 +13,8 @@ export async function playgroundPage(project: string): Promise<string> {
     'ui/components/theme.css',
     'ui/playground/browser/playground.css',
   ]);
-  const body = `<!-- Includes Preact, XState and jsonc-parser (MIT licence), and RxJS (Apache licence 2.0). -->
+  const body = `<!-- Includes Preact, XState and jsonc-parser (MIT licence),
+and RxJS (Apache licence 2.0). -->
 <p id="loading">Starting the servers… This page needs JavaScript.</p>
 <div id="app"></div>
 <script id="worker" type="text/plain">${inlineScript(worker)}</script>`;

@@ -110,7 +110,7 @@ const peerMutants: readonly Mutant[] = [
     'upgrade-restarts-timer',
     'An upgrade counts a changed delay from the upgrade, not from the entry into the state.',
     [timers],
-    ['step/adapting/adaptInstance.ts', 'Math.min(nowMs, timer.dueMs - delayMs)', 'nowMs'],
+    ['step/adapting/adaptTimers.ts', 'Math.min(nowMs, timer.dueMs - delayMs)', 'nowMs'],
   ),
   mutant(
     'arrivals-not-upgraded',
@@ -523,22 +523,22 @@ const clusterMutants: readonly Mutant[] = [
     'unhandled-timer-fits',
     'A chart fits although it drops the event of a pending timer.',
     ['Unfit Charts Change Nothing'],
-    ['step/adapting/adaptInstance.ts', 'this.#assertEventsHandled(change);', ''],
+    ['step/adapting/adaptTimers.ts', 'assertEventsHandled(instance, change);', ''],
   ),
   mutant(
     'fired-timer-fires-again',
     'A deploy sets an `after` again that has fired.',
     ['Deploys Adapt as Documented'],
-    ['step/adapting/adaptInstance.ts', '!fired.includes(it)', 'true'],
+    ['step/adapting/adaptTimers.ts', '!fired.includes(it)', 'true'],
   ),
   mutant(
     'invocation-keeps-old-id',
     'A deploy does not give an invocation its new id.',
     ['Deploys Adapt as Documented'],
     [
-      'step/adapting/adaptInstance.ts',
-      'this.#actors.set(child.number, { ...child, id, src, ...linkFields });',
-      'this.#actors.set(child.number, { ...child, src, ...linkFields });',
+      'step/adapting/adaptInvocations.ts',
+      'instance.actors.set(child.number, { ...child, id, src, ...linkFields });',
+      'instance.actors.set(child.number, { ...child, src, ...linkFields });',
     ],
   ),
   mutant(

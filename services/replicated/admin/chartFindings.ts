@@ -15,7 +15,8 @@ import {
   labelsWithout,
   nameInLabel,
 } from '../step/adapting/actionLabels.js';
-import { type ActorChange, tryTemplate } from '../step/adapting/adaptInstance.js';
+import type { ActorChange } from '../step/adapting/actorChange.js';
+import { tryTemplate } from '../step/adapting/adaptActor.js';
 import { stateAt } from '../step/adapting/matchStates.js';
 
 type Finding = readonly [kind: 'enter' | 'skip' | 'lose' | 'block' | 'keep', subject: string];

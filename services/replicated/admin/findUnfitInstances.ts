@@ -20,7 +20,7 @@ import { type PackedCharts, recordedAt, StoredCharts } from '../model/state/stor
 import { definitionOf, type Replicated } from '../replicate.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { logicNameOf } from '../step/activity.js';
-import type { ActorChange } from '../step/adapting/adaptInstance.js';
+import type { ActorChange } from '../step/adapting/actorChange.js';
 import {
   conversionsOf,
   type ParkedEvent,

@@ -10,7 +10,8 @@ import { rankedKeyOf } from '../../model/state/invocationKey.js';
 import type { Delivery, StepBase, StepResult } from '../../model/stepResult.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import type { StepContext } from '../../sandbox/stepContext.js';
-import type { UpgradeSemantics } from '../../step/adapting/matchWork.js';
+import { matchByNames } from '../../step/adapting/matchWork.js';
+import type { UpgradeSemantics } from '../../step/adapting/upgradeRules.js';
 import type { HostedMachine } from '../../step/evaluation/hostedMachine.js';
 import { cancelTimer } from '../../step/evaluation/instanceDraft.js';
 import {
@@ -22,6 +23,7 @@ import { migrationsFrom, placeholdersWith, prepareMigration } from '../../step/m
 import { needsActorSystem } from '../../step/validation/validateMachine.js';
 import { DeterminismCheck, stepKindOf } from './determinismCheck.js';
 import { legacyMatcher, level8Matcher } from './legacyMatcher.js';
+import { legacyUpgradeRules } from './legacyUpgradeRules.js';
 import {
   areTrapsEnabled,
   enterLocalTime,
@@ -35,11 +37,12 @@ import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
  * The steps at feature level 9, where the key of an invocation depends on its log time, and a state
  * keeps no shared objects, classes of errors or outputs of activities.
  */
-export const level9Steps: StepSemantics = {
+export const level9Steps: UpgradeSemantics = {
   ...currentSteps,
   countsInvocations: false,
   keepsValues: false,
   refusesGuesses: false,
+  upgradeRulesOf: legacyUpgradeRules(matchByNames),
   identify: (address, number, atMs) => ({ number, uid: rankedKeyOf(address, number, atMs) }),
 };
 
@@ -47,7 +50,7 @@ export const level9Steps: StepSemantics = {
 export const level8Steps: UpgradeSemantics = {
   ...level9Steps,
   entersStates: false,
-  loggedMatcher: level8Matcher,
+  upgradeRulesOf: legacyUpgradeRules(level8Matcher),
 };
 
 /** The steps at feature levels 6 and 7, where the first claim makes the idempotency key. */
@@ -61,7 +64,7 @@ export function legacySteps(semanticsLevel: number): StepSemantics {
   const runners = new WeakMap<HostedMachine, MachineRunner>();
   const steps: { -readonly [Part in keyof UpgradeSemantics]: UpgradeSemantics[Part] } = {
     ...level7Steps,
-    matcher: legacyMatcher,
+    upgradeRulesOf: legacyUpgradeRules(level8Matcher, legacyMatcher),
     runnerOf(machine) {
       if (!runners.has(machine)) runners.set(machine, new LegacyRunner(machine, semanticsLevel));
       return runners.get(machine)!;

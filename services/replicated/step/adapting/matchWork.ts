@@ -20,7 +20,6 @@ import type { AnyStateNode } from 'xstate';
 import { type Invocation, isInline } from '../../../../machines/xstate/xstateInternals.js';
 import type { PackedActor } from '../../model/packing/packedState.js';
 import type { Timer } from '../../model/state/instance.js';
-import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import {
   areRelated,
   isEntered,
@@ -69,14 +68,6 @@ export interface Matcher {
   readonly timers: (
     ...args: [...Parameters<typeof pairTimers>, isDueLater: (next: Delayed) => boolean]
   ) => Map<Delayed, Delayed>;
-}
-
-/** Earlier semantics bring their own matchers. */
-export interface UpgradeSemantics extends StepSemantics {
-  /** The matcher for an upgrade that every server runs. */
-  readonly matcher?: Matcher;
-  /** The matcher for an upgrade whose result is logged. */
-  readonly loggedMatcher?: Matcher;
 }
 
 export const matchByNames: Matcher = {
