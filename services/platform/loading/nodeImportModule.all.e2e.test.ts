@@ -21,7 +21,7 @@ it.each([
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(path.join(folder, name), bytes);
   const program = `import('${pathToFileURL(loader).href}')
-    .then(({ importModule }) => importModule('${name}'))
+    .then(({ importModule }) => importModule(require('node:path').resolve('${name}')))
     .then((exports) => console.log(String(exports.default)), (it) => console.log(it.message))`;
   const { stdout, stderr } = spawnSync(process.execPath, ['-e', program], {
     cwd: folder,

@@ -106,3 +106,34 @@ it.each([
 ])('every(%d, %d) is refused', (periodMs, offsetMs) => {
   expect(() => every(periodMs, offsetMs)).toThrow(RangeError);
 });
+
+it.each([
+  ['atLeastOnce', 'leaves the tick to be repeated', false],
+  [undefined, 'ends the tick', true],
+] as const)(
+  'with delivery %s, work that returns after a lost lease %s',
+  async (delivery, _, ends) => {
+    const [clock, controller, types] = [new ManualClock(), new AbortController(), [] as string[]];
+    const execute = async ({ type, claim }: { type: string; claim?: string }) => {
+      types.push(type);
+      const run = type === 'claim' ? { claim, token: 1, tickMs: 0, mayRepeat: true } : undefined;
+      return { snapshot: { context: { lastMs: -1, lastToken: 0, run } } };
+    };
+    const work = ({ signal }: Run) =>
+      new Promise<void>((resolve) => {
+        signal.addEventListener('abort', () => resolve(controller.abort()));
+      });
+    const options = { clock, signal: controller.signal, delivery, leaseMs: 600 };
+    const running = runCron({ execute } as never, work, {
+      ...options,
+      schedule: { next: () => 0 },
+    });
+    while (!controller.signal.aborted) {
+      await setImmediate();
+      clock.advance(100);
+    }
+    await running;
+    expect(types).toContain('renew');
+    expect(types.includes('done')).toBe(ends);
+  },
+);

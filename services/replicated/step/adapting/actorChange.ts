@@ -1,18 +1,18 @@
 /** What the parts of an upgrade share while they adapt one instance (`adaptInstance.ts`). */
 import type { AnyStateNode } from 'xstate';
-import { type PackedActor, type PackedState } from '../../model/packing/packedState.js';
-import { type Timer } from '../../model/state/instance.js';
+import type { PackedActor, PackedState } from '../../model/packing/packedState.js';
+import type { Timer } from '../../model/state/instance.js';
 import { reach } from '../../model/state/storedCharts.js';
 import type { DraftBase, StepResult } from '../../model/stepResult.js';
 import type { StepContext } from '../../sandbox/stepContext.js';
-import { type HostedChart } from '../evaluation/hostedLogic.js';
+import type { HostedChart } from '../evaluation/hostedLogic.js';
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
-import { type ActorUpgrade, type TransitionTime } from '../evaluation/upgradeStep.js';
-import { type MachineRelease } from '../machineVersions.js';
-import { type ActorVersion } from './addedStates.js';
+import type { ActorUpgrade, TransitionTime } from '../evaluation/upgradeStep.js';
+import type { MachineRelease } from '../machineVersions.js';
+import type { ActorVersion } from './addedStates.js';
 import { convertsPayloads } from './convertPayloads.js';
 import { adaptHistory, type StateMatches, unpaired } from './matchStates.js';
-import { type Delayed, type Invoked, type Matcher, type Work } from './matchWork.js';
+import type { Delayed, Invoked, Matcher, Work } from './matchWork.js';
 import { reactionTo } from './reactions.js';
 
 /** An instance that is being adapted. Each part of the upgrade changes it in place. */

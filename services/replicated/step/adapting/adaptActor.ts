@@ -12,7 +12,7 @@ import {
 } from '../../model/packing/packedState.js';
 import { reach } from '../../model/state/storedCharts.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
-import { type HostedChart } from '../evaluation/hostedLogic.js';
+import type { HostedChart } from '../evaluation/hostedLogic.js';
 import { hasEntryActions } from '../evaluation/stateEntry.js';
 import { isComplete } from '../evaluation/upgradeStep.js';
 import { type ActorChange, type Adaptation, finishedIn } from './actorChange.js';

@@ -6,16 +6,16 @@
  * exactly the instances that cannot be adapted.
  */
 
-import { type Dice } from '../../../../testSupport/runs/dice.js';
+import type { Dice } from '../../../../testSupport/runs/dice.js';
 import { check, checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { stepSemanticsOf } from '../../log/stepSemanticsOf.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { toStored } from '../../model/state/commandCodec.js';
-import { type Instance } from '../../model/state/instance.js';
+import type { Instance } from '../../model/state/instance.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
-import { type ComputedDraft } from '../../model/stepResult.js';
+import type { ComputedDraft } from '../../model/stepResult.js';
 import {
   definitionOf,
   type Replicated,

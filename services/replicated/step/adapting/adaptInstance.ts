@@ -20,7 +20,7 @@
 
 import type { EventObject } from 'xstate';
 import { parseBuiltInEvent } from '../../../../machines/xstate/xstateInternals.js';
-import { type Packed } from '../../model/packing/pack.js';
+import type { Packed } from '../../model/packing/pack.js';
 import {
   type PackedActor,
   type PackedState,
@@ -40,7 +40,7 @@ import {
 } from '../evaluation/hostedLogic.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
-import { type TransitionTime } from '../evaluation/upgradeStep.js';
+import type { TransitionTime } from '../evaluation/upgradeStep.js';
 import { noActor } from '../failure.js';
 import { type MachineRelease, publicAddressOf } from '../machineVersions.js';
 import { cancellationsAtEnd, cancellationsBetween } from '../messages/links.js';

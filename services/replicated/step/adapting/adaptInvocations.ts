@@ -4,7 +4,7 @@ import {
   isInline,
   writtenInvokeId,
 } from '../../../../machines/xstate/xstateInternals.js';
-import { type PackedActor } from '../../model/packing/packedState.js';
+import type { PackedActor } from '../../model/packing/packedState.js';
 import { childLogic, type HostedChart } from '../evaluation/hostedLogic.js';
 import { endActor } from '../machineVersions.js';
 import {
@@ -14,7 +14,7 @@ import {
   type PastWork,
   updateRecord,
 } from './actorChange.js';
-import { type ActorVersion } from './addedStates.js';
+import type { ActorVersion } from './addedStates.js';
 import { findSpawn, hashOfUse, inlineSitesOf, twinsIn } from './inlineLogic.js';
 import { unpaired } from './matchStates.js';
 import { childRemedy, type Invoked } from './matchWork.js';

@@ -7,7 +7,7 @@ import {
 } from '../../../../machines/xstate/xstateInternals.js';
 import { copyJson } from '../../model/packing/pack.js';
 import { resolveSnapshot } from '../../model/packing/packedState.js';
-import { type Timer } from '../../model/state/instance.js';
+import type { Timer } from '../../model/state/instance.js';
 import { reach } from '../../model/state/storedCharts.js';
 import { timerDelayMs } from '../../model/stepResult.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
@@ -22,7 +22,7 @@ import {
   isRunning,
   updateRecord,
 } from './actorChange.js';
-import { type ActorVersion } from './addedStates.js';
+import type { ActorVersion } from './addedStates.js';
 import { assertTimersUnshifted, type Delayed } from './matchWork.js';
 import { handlesEvent, reactionTo } from './reactions.js';
 

@@ -8,11 +8,11 @@
 
 import { assign, createMachine, raise } from 'xstate';
 import { sleep } from '../../../../actors/time/retry.js';
-import { type Dice } from '../../../../testSupport/runs/dice.js';
+import type { Dice } from '../../../../testSupport/runs/dice.js';
 import { checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
-import { type OfferedAttempt } from '../../leader/activities/activityRun.js';
+import type { OfferedAttempt } from '../../leader/activities/activityRun.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 import { activity } from '../activity.js';

@@ -12,7 +12,7 @@ import { releaseOf } from '../../testSupport/drafts.fixture.js';
 import { createWebClient } from '../../web/webClient.js';
 import { createWebHandler } from '../../web/webHandler.js';
 import { activity } from '../activity.js';
-import { type MachineRelease, type PayloadMigrations } from '../machineVersions.js';
+import type { MachineRelease, PayloadMigrations } from '../machineVersions.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { assertKeepsConversions, ConversionCheck, parkedEventsOf } from './droppedConversions.js';
