@@ -3,10 +3,12 @@ import { expect, it } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
+import { instance } from '../../step/messages/instanceLogic.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { playRandomLog } from './randomLog.fixture.js';
+import { scriptedLogs } from './scriptedLogs.fixture.js';
 
-const library = { assign, createMachine, raise, activity, replicate, sendToInstance };
+const library = { assign, createMachine, raise, activity, instance, replicate, sendToInstance };
 
 // Release 0.5.0 has given these hashes, as the `library` of the same calls.
 it.each([
@@ -32,3 +34,28 @@ it.each([
     hash.update(playRandomLog(library, rules, later, seed).join('\n'));
   expect(hash.digest('hex').slice(0, 12)).toBe(expected);
 });
+
+it.each([
+  // Release 0.4.0 has given these hashes.
+  ['reports', 4, '47e231f19658'],
+  ['reports', 5, '0361872eefb1'],
+  ['fullInbox', 5, 'd2f55bb0e3ee'],
+  // Release 0.5.0 has given these.
+  ['reports', 6, '8635991e3a47'],
+  ['fullInbox', 6, '1d4ef7267877'],
+  // Release 0.6.0 has given these.
+  ['heldTimer', 5, '3ea10af897f4'],
+  ['heldTimer', 6, 'cca99d7b0858'],
+  ['missingReceiver', 5, 'c84a3d9007a2'],
+  ['missingReceiver', 6, 'c0c44a76d7b1'],
+  ['missingReceiver', 7, '6ce21333edeb'],
+  ['reports', 7, 'af4369b29acd'],
+  ['fullInbox', 7, 'cd1c786f0448'],
+  ['endedLinks', 7, '4314b04e44bf'],
+] as const)(
+  'the log %s under rules %i keeps its results and snapshots',
+  (name, rules, expected) => {
+    const hash = createHash('sha1').update(scriptedLogs[name](library, rules).join('\n'));
+    expect(hash.digest('hex').slice(0, 12)).toBe(expected);
+  },
+);
