@@ -134,6 +134,7 @@ describe('imports', () => {
       'playwright-core',
       'xstate',
       'vitepress',
+      'vitest',
       'github-slugger',
     ],
     '': ['machines', 'actors', 'services', 'exports', 'tools', 'vitest'],

@@ -1,107 +1,117 @@
 /**
- * Runs the previous release's examples, and its tests of the public API, against this release.
+ * Runs the previous release's examples, and the programs and commands of its manual, against this
+ * release. That release's own `tools/docTests` extract them from its pages, and know their output.
  *
- * The working directory must be a project in which the packed package is installed, and from which
- * Node also finds this checkout's libraries. The command exits with 1 unless the programs that fail
- * are exactly those of `expectedFailures.ts`.
+ * The working directory must be a project in which the packed package is installed. The command
+ * exits with 1 unless the programs that fail are exactly those of `expectedFailures.ts`, and the
+ * changelog has their upgrade steps.
  */
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { pathToFileURL } from 'node:url';
-import { buildRelease, extractRelease, previousRelease } from '../../bench/harness/release.js';
-import { expectedFailures, judge, type Outcome } from './expectedFailures.js';
-import { type EntryFinder, portTests } from './publicTests.js';
-
-interface VitestReport {
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly status: string;
-    readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[];
-  }[];
-}
+import { fileURLToPath } from 'node:url';
+import { startVitest, type TestCase } from 'vitest/node';
+import { extractRelease, previousRelease } from '../../bench/harness/release.js';
+import { expectedFailures } from './expectedFailures.js';
+import { judge, type Outcome } from './judge.js';
 
 const folder = path.resolve('previous');
+const installed = path.resolve('node_modules/raftchart');
+const libraries = fileURLToPath(new URL('..', import.meta.resolve('vitest/package.json')));
 const timeoutMs = 600_000;
 
-/** Compares by identity, because a private function may have the name of a public one. */
-async function entryFinderOf(built: string): Promise<EntryFinder> {
-  const load = (file: string): Promise<Record<string, unknown>> =>
-    import(pathToFileURL(path.join(built, '.build', file)).href);
-  const { exports } = JSON.parse(readFileSync(path.join(built, 'package.json'), 'utf8')) as {
-    exports: Record<string, { default?: string }>;
-  };
-  const entries = new Map<string, Record<string, unknown>>();
-  for (const [subpath, { default: file }] of Object.entries(exports))
-    if (file) entries.set(path.posix.join('raftchart', subpath), await load(file.slice(7)));
-  return async (file, name) => {
-    const output = file.replace(/\.ts$/u, '.js');
-    if (!existsSync(path.join(built, '.build', output))) return undefined;
-    for (const [entry, values] of entries)
-      if (name in values && values[name] === (await load(output))[name]) return entry;
-    return undefined;
-  };
-}
+/** What is no program of a user: commands for a checkout, doc comments, and checks of the pages. */
+const skippedTests = [
+  '^README\\.md ',
+  '^docs/internals/',
+  'the npm script exists$',
+  'examples in doc comments',
+  '^the files of the documents',
+];
 
-/** Leaves only the examples and the ported tests, so that no code of the old product can run. */
+/** Extracts the previous release, with this release in the place of its build. */
 async function prepare(): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder);
-  await extractRelease(previousRelease.version, folder);
-  const entryOf = await entryFinderOf((await buildRelease(previousRelease.version)).folder);
-  const sources = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => /\.tsx?$|^tsconfig/u.test(file) && !file.startsWith('examples/'),
-  );
-  const tests = sources.filter((file) => file.endsWith('.test.ts'));
-  const texts = await portTests(folder, tests, entryOf);
-  for (const file of sources) rmSync(path.join(folder, file));
-  const test = {
-    include: ['**/*.test.ts', 'examples/**/*UnderVitest*.test.js'],
-    tags: [{ name: 'slow' }],
-    testTimeout: timeoutMs,
-    hookTimeout: timeoutMs,
-    isolate: false,
-    maxWorkers: '100%',
-  };
-  texts.set('vitest.config.js', `export default ${JSON.stringify({ test })};`);
-  // Under its own name, the old package would resolve `raftchart` to itself.
-  texts.set('package.json', '{ "type": "module" }');
-  texts.set('tsconfig.json', '{}');
-  for (const [file, text] of texts) writeFileSync(path.join(folder, file), text);
-}
-
-/** Runs a command in the old checkout. Returns its exit code, or null if it has not ended. */
-function run(command: string): number | null {
-  console.log(`$ ${command}`);
-  const options = { cwd: folder, shell: true, stdio: 'inherit', timeout: 3 * timeoutMs } as const;
-  return spawnSync(command, options).status;
+  await extractRelease(previousRelease.version, folder, ['*.gz']);
+  // The tests of the manual find its doc comments with `git grep`.
+  for (const args of [
+    ['init', '--quiet'],
+    ['add', '--intent-to-add', '.'],
+  ])
+    execFileSync('git', args, { cwd: folder });
+  // With this file, the launcher would take the folder for a checkout, and build the old sources.
+  rmSync(path.join(folder, 'tsconfig.build.json'));
+  for (const name of ['dist', 'cli/raftchart.js'])
+    cpSync(path.join(installed, name), path.join(folder, name), { recursive: true });
+  // Without `bin`, `npx raftchart` finds the installed command.
+  const { bin: _, ...manifest } = JSON.parse(
+    readFileSync(path.join(installed, 'package.json'), 'utf8'),
+  ) as Record<string, unknown>;
+  writeFileSync(path.join(folder, 'package.json'), JSON.stringify(manifest));
+  symlinkSync(libraries, path.join(folder, 'node_modules'));
 }
 
 /** Runs the commands of the examples' index that end by themselves. */
 function runExamples(): Outcome[] {
   const index = readFileSync(path.join(folder, 'examples/README.md'), 'utf8');
-  return index.match(/(?<=`)(?:node|npx raftchart) [^`]+/gu)!.map((name) => ({
-    name,
-    hasPassed: run(name) === (name.includes('--bug') ? 1 : 0),
-  }));
+  return index.match(/(?<=`)(?:node|npx raftchart) [^`]+/gu)!.map((name) => {
+    console.log(`$ ${name}`);
+    const options = { cwd: folder, shell: true, stdio: 'inherit', timeout: timeoutMs } as const;
+    return {
+      name,
+      hasPassed: spawnSync(name, options).status === (name.includes('--bug') ? 1 : 0),
+    };
+  });
 }
 
-function runTests(): Outcome[] {
-  const vitest = new URL('vitest.mjs', import.meta.resolve('vitest/package.json')).pathname;
-  run(`node "${vitest}" run --reporter=dot --reporter=json --outputFile.json=report.json`);
-  const report = JSON.parse(readFileSync(path.join(folder, 'report.json'), 'utf8')) as VitestReport;
-  return report.testResults.flatMap(({ name, status, assertionResults }) => {
-    const file = path.relative(folder, name);
-    const tests = assertionResults
-      .filter((test) => test.status === 'passed' || test.status === 'failed')
-      .map((test) => ({ name: `${file}: ${test.fullName}`, hasPassed: test.status === 'passed' }));
-    const hasFailedAsWhole = status === 'failed' && tests.every(({ hasPassed }) => hasPassed);
-    return hasFailedAsWhole ? [...tests, { name: file, hasPassed: false }] : tests;
+/** One test compiles all programs. Each file with errors counts alone, so that none hides another. */
+function outcomesOf(test: TestCase): Outcome[] {
+  const { state, errors } = test.result();
+  if (state === 'skipped') return [];
+  const isCompiler = test.name === 'pass the type checker';
+  const files = new Set(
+    String(errors?.[0]?.actual).match(/(?<=\/pages\/)\S+(?=\(\d+,\d+\): error)/gu),
+  );
+  if (!isCompiler || files.size === 0) return [{ name: test.name, hasPassed: state === 'passed' }];
+  const pages = [...files].filter((file) => /^\w+_md\//u.test(file));
+  return pages.map((file) => ({ name: `the types of ${file}`, hasPassed: false }));
+}
+
+/** Runs the manual, and the examples that are written for Vitest. */
+async function runManual(): Promise<Outcome[]> {
+  const vitest = await startVitest('test', [], {
+    root: folder,
+    config: false,
+    watch: false,
+    include: [
+      'tools/docTests/document{s,Commands}.all.e2e.test.ts',
+      'examples/**/*UnderVitest*.test.js',
+    ],
+    testNamePattern: `^(?!.*(?:${skippedTests.join('|')}))`,
+    // This mode shortens the wait for a server that does not start.
+    provide: { triesAll: true, mode: 'compiled' },
+    testTimeout: timeoutMs,
+    hookTimeout: timeoutMs,
+  });
+  await vitest.close();
+  return vitest.state.getTestModules().flatMap((module) => {
+    // A suite has errors of its own if it does not load, or if its servers do not start or stop.
+    const broken = [module, ...module.children.allSuites()].filter((it) => it.errors().length > 0);
+    return [
+      ...[...module.children.allTests()].flatMap(outcomesOf),
+      ...broken.map((suite) => ({
+        name: `the whole of ${suite.type === 'suite' ? suite.fullName : suite.relativeModuleId}`,
+        hasPassed: false,
+      })),
+    ];
   });
 }
 
 await prepare();
-const { lines, isOk } = judge([...runExamples(), ...runTests()], expectedFailures);
+const outcomes = [...runExamples(), ...(await runManual())];
+const changelog = readFileSync(path.join(installed, 'CHANGELOG.md'), 'utf8');
+const { lines, isOk } = judge(outcomes, expectedFailures, changelog);
 console.log(lines.join('\n'));
 process.exitCode = isOk ? 0 : 1;
