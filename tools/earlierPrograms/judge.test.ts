@@ -24,6 +24,11 @@ it.each([
   expect([isOk, lines.at(-2)]).toEqual([false, expect.stringContaining(line)]);
 });
 
+it.each([true, false])('accepts either result of a program that may pass (%s)', (hasPassed) => {
+  const lucky = [{ ...expected[0]!, mayPass: true } as const];
+  expect(judge([{ name: 'a.md:1', hasPassed }], lucky, changelog).isOk).toBe(true);
+});
+
 it.each(['Call `total`.', 'Call `add`.', ''])('refuses "%s" as a step of this release', (step) => {
   const { lines, isOk } = judge([failed('a.md:1')], [{ step, programs: ['a.md:1'] }], changelog);
   expect([isOk, lines.at(-2)]).toEqual([false, `NO STEP in the changelog: ${step}`]);

@@ -21,12 +21,15 @@ export function judge(
 ): { readonly lines: readonly string[]; readonly isOk: boolean } {
   const failed = outcomes.filter(({ hasPassed }) => !hasPassed).map(({ name }) => name);
   const listed = expected.flatMap(({ programs }) => programs);
+  const countOf = (start: string): number => failed.filter((it) => it.startsWith(start)).length;
   const problems = [
     ...failed
       .filter((name) => !listed.some((start) => name.startsWith(start)))
       .map((name) => `BREAK ${name}`),
-    ...listed
-      .filter((start) => failed.filter((name) => name.startsWith(start)).length !== 1)
+    ...expected
+      .flatMap(({ programs, mayPass }) =>
+        programs.filter((start) => countOf(start) > 1 || (countOf(start) === 0 && !mayPass)),
+      )
       .map((start) => `STALE ${start} must match one failure`),
     ...missingSteps(expected, changelog).map((step) => `NO STEP in the changelog: ${step}`),
   ];

@@ -7,7 +7,15 @@
  * changelog has their upgrade steps.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -51,6 +59,18 @@ async function prepare(): Promise<void> {
   ) as Record<string, unknown>;
   writeFileSync(path.join(folder, 'package.json'), JSON.stringify(manifest));
   symlinkSync(libraries, path.join(folder, 'node_modules'));
+  hideReleaseNumbers();
+}
+
+/** The documented output of `status` has the release and its level, which every release changes. */
+function hideReleaseNumbers(): void {
+  const { version, featureLevel } = previousRelease;
+  const columns = new RegExp(`${version} +${featureLevel}$`, 'gmu');
+  const docs = path.join(folder, 'docs');
+  for (const name of readdirSync(docs, { recursive: true, encoding: 'utf8' })) {
+    const page = path.join(docs, name);
+    if (name.endsWith('.md')) writeFileSync(page, readFileSync(page, 'utf8').replace(columns, '…'));
+  }
 }
 
 /** Runs the commands of the examples' index that end by themselves. */
