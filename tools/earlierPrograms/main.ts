@@ -86,7 +86,7 @@ function runExamples(): Outcome[] {
   });
 }
 
-/** One test compiles all programs. Each file with errors counts alone, so that none hides another. */
+/** One test compiles all programs. Each file with errors counts alone, so none hides another. */
 function outcomesOf(test: TestCase): Outcome[] {
   const { state, errors } = test.result();
   if (state === 'skipped') return [];

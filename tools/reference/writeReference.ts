@@ -91,8 +91,8 @@ function indexPage(): string {
   return `# API reference
 
 Each entry point of the package has a page. It starts with the names that have examples,
-and marks the rest as advanced. The [compatibility promise](../compatibility.md) covers what the manual shows:
-such a program keeps working, or the changelog has its upgrade step.
+and marks the rest as advanced. The [compatibility promise](../compatibility.md) covers programs
+that follow the manual: they keep working, or the changelog has the upgrade step.
 An entry point that runs "anywhere" imports no module of Node, so it also runs in a browser.
 
 | entry point | runs in | contents | names that the guides use |
