@@ -15,9 +15,10 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
   return chooseLayout(chart, { detail: 'full' });
 }
 
-const knownPictureOptions: KnownOptions<PictureOptions> = {
-  title: true,
-  theme: true,
+const knownSvgOptions: KnownOptions<SvgOptions> = { title: true, theme: true };
+
+export const knownPictureOptions: KnownOptions<PictureOptions> = {
+  ...knownSvgOptions,
   detail: true,
   direction: true,
   allArrows: true,
@@ -47,8 +48,6 @@ export async function toSvg(chart: Chart, options: PictureOptions = {}): Promise
   assertKnownOptions('toSvg', options, knownPictureOptions);
   return svgOf(await chooseLayout(chart, options), options.title ?? chart.name, options.theme);
 }
-
-const knownSvgOptions: KnownOptions<SvgOptions> = { title: true, theme: true };
 
 /** Draws only the top-level states of a chart, in a row, with the transitions between them. */
 export function toOverviewSvg(chart: Chart, options: SvgOptions = {}): string {

@@ -1,20 +1,12 @@
 /** Writes a chart as one offline HTML page: the picture, and a script to explore it. */
 
-import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
+import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Chart } from '../chart.js';
 import { chooseLayout } from '../drawing/chooseLayout.js';
 import { svgOf } from '../drawing/svg.js';
-import type { PictureOptions } from '../drawing/toSvg.js';
+import { knownPictureOptions, type PictureOptions } from '../drawing/toSvg.js';
 import { escapeXml } from '../escaping.js';
 import { pageScript, pageStyle } from './pageParts.js';
-
-const knownPictureOptions: KnownOptions<PictureOptions> = {
-  title: true,
-  theme: true,
-  detail: true,
-  direction: true,
-  allArrows: true,
-};
 
 /**
  * Returns an HTML page in which the user can pan, zoom, search, collapse states and step through
