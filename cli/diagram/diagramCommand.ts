@@ -1,11 +1,6 @@
 /** Declares the `diagram` and `lint` commands, their options and their help texts. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import {
-  advisoryRules,
-  failingRules,
-  lintRules,
-  warningRules,
-} from '../../diagram/lint/lintRules.js';
+import { failingRules, lintRules, warningRules } from '../../diagram/lint/lintRules.js';
 import type { DiagramOptions } from './diagram.js';
 import { builtInChartNames, diagramFormats } from './diagramNames.js';
 import type { LintOptions } from './lint.js';
@@ -54,9 +49,6 @@ ${ruleList(failingRules)}
 Rules that warn, or fail with --strict:
 ${ruleList(warningRules)}
 
-Advice, which warns even with --strict, and fails with --fail-on-advice:
-${ruleList(advisoryRules)}
-
 A comment "// raftchart-ignore RULE" in or above a finding's line accepts it.
 The exit code is 1 for findings, and 2 if a machine could not be checked.`;
 
@@ -65,7 +57,6 @@ export function addLint(raftchart: Command, actions: Actions): void {
     .command('lint <files...>')
     .description('check the XState machines of files or patterns for common faults')
     .option('--strict', 'fail for warnings and skipped files too')
-    .option('--fail-on-advice', 'fail for advice too, such as a state that may hang')
     .option('--json', 'print the report as JSON')
     .option('--ignore <rule[:state]>', 'accept these findings; can be repeated', parseIgnored)
     .option('--allow-side-effects', sideEffectsHelp)

@@ -195,9 +195,11 @@ async function sourcesOf(
     checksSyntaxFirst: isOneOfMany,
     triesNode: loading.triesNode && !isOneOfMany,
   });
-  // A machine that the file only passes on is drawn with the file that creates it.
+  // A machine that the file only passes on is drawn with the file that creates it. But a module
+  // that is named alone stands for all the machines that it replicates.
   const own = found.machines.filter(({ isOwn }) => isOwn);
-  const machines = own.length > 0 || isOneOfMany ? own : found.machines;
+  const takesAll = own.length === 0 || found.replicates;
+  const machines = takesAll && !isOneOfMany ? found.machines : own;
   if (machines.length === 0 && !isOneOfMany) selectMachine(found, file, undefined);
   return machines.map((machine) => ({
     stem: machines.length === 1 ? stem : stemOf(machine.names[0]!),

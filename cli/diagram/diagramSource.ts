@@ -143,7 +143,8 @@ export function selectMachine(
   if (machines.length === 0)
     throw badInput(`${file}: ${availableText}; name the file that calls createMachine`);
   const exported = machines.filter(({ isExported }) => isExported);
-  const candidates = exported.length > 0 ? exported : machines;
+  const own = machines.filter(({ isOwn }) => isOwn);
+  const candidates = [exported, own].find(({ length }) => length > 0) ?? machines;
   if (new Set(candidates.map((found) => found.chart ?? found)).size === 1) return candidates[0]!;
   const choicesText = namesOf(machines)
     .map((choice) => `${file}#${choice}`)

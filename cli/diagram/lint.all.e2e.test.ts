@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
@@ -32,7 +32,7 @@ const files = {
   'door.json': '{ "initial": "a",\n"states": { "a": { "type": "final" },\n"b": {} } }',
   'Old.vue': `<template></template>
     <script>import { setup } from 'xstate';
-    setup({}).createMachine({ onEntry: 'a', // raftchart-ignore dead-end
+    setup({}).createMachine({ tsTypes: {}, // raftchart-ignore dead-end
       onExit: 'b', // raftchart-ignore xstate4-leftover, unknown-key
     });</script>`,
   'page.html': "<script>createMachine({ initial: 'a', states: { a: {} } })</script>",
@@ -57,12 +57,12 @@ describe('raftchart lint', () => {
   it('names the file and line of each finding that no comment accepts', () => {
     const { status, stdout, stderr } = lint('*.{ts,json}');
     expect(stdout.replaceAll(/: .*\(/gu, ' (').split('\n')).toEqual([
-      'paying.ts:2 (undefined-name)',
-      'paying.ts:5 (undefined-name)',
       'door.json:3 (unreachable-state)',
+      'order.ts:9 (unreachable-state)',
       'paying.ts:5 (shadowed-transition)',
       'paying.ts:2 (unhandled-error)',
-      'order.ts:9 (unreachable-state)',
+      'paying.ts:2 (undefined-name)',
+      'paying.ts:5 (undefined-name)',
       '',
     ]);
     expect([status, stderr]).toEqual([1, expect.stringContaining('findings: 4, accepted: 2')]);
@@ -89,7 +89,7 @@ describe('raftchart lint', () => {
 
   it('passes with warnings and skipped files, unless it is strict', () => {
     const { status, stdout, stderr } = lint('Old.vue', 'page.html');
-    expect(stdout).toMatch(/^Old.vue:3: warning: .*use entry \(xstate4-leftover\)\n$/u);
+    expect(stdout).toMatch(/^Old.vue:3: warning: .*remove it \(unused-key\)\n$/u);
     expect([status, stderr]).toEqual([0, expect.stringContaining('page.html: skipped')]);
     expect(lint('Old.vue', '--strict').status).toBe(1);
   });
@@ -155,17 +155,17 @@ describe('a hang between two files', () => {
   };
   for (const [name, text] of Object.entries(sources)) writeFileSync(path.join(folder, name), text);
 
-  it('is advice, which fails only if it is asked to', () => {
-    const { status, stdout } = lint('form.js', '--strict');
+  it('only warns of an event that the parent ignores, unless it is strict', () => {
+    const { status, stdout } = lint('form.js');
     expect([status, stdout]).toEqual([
       0,
       'form.js:4: warning: sending: upload sends FAILED in broken, ' +
         'but the state cannot receive it; it waits for FAILURE, ' +
         'so rename one of the two or add a transition (ignored-child-event)\n',
     ]);
-    expect(lint('form.js', '--fail-on-advice').status).toBe(1);
+    expect(lint('form.js', '--strict').status).toBe(1);
     const accepting = ['--ignore', 'ignored-child-event:sending'];
-    expect(lint('form.js', '--fail-on-advice', ...accepting).status).toBe(0);
+    expect(lint('form.js', '--strict', ...accepting).status).toBe(0);
   });
 
   it('is found in the fields of classes, although a child polls and no constructor runs', () => {
@@ -176,12 +176,50 @@ describe('a hang between two files', () => {
 
   it('is found in the services of XState 4', () => {
     expect(JSON.parse(lint('old.js', '--json').stdout)).toMatchObject({
-      warnings: [
-        { line: 7, state: 'listening', rule: 'ignored-child-event' },
-        { line: 5, state: 'sending', rule: 'stuck-child' },
-      ],
+      findings: [{ line: 5, state: 'sending', rule: 'stuck-child' }],
+      warnings: [{ line: 7, state: 'listening', rule: 'ignored-child-event' }],
       accepted: [{ line: 5, state: 'sending', rule: 'ignored-child-event' }],
     });
+  });
+});
+
+describe('a module that replicates imported machines', () => {
+  mkdirSync(path.join(folder, 'app/node_modules'), { recursive: true });
+  for (const [name, target] of Object.entries({ raftchart: '.', xstate: 'node_modules/xstate' }))
+    symlinkSync(path.resolve(target), path.join(folder, 'app/node_modules', name));
+  const moduleOf = (machines: string) => `import { replicate } from 'raftchart';
+    import { lock } from 'raftchart/recipes';
+    import { createMachine } from 'xstate';
+    import { job } from './job.mjs';
+    import { lost } from './lost.mjs';
+    export const machines = replicate({ ${machines} });`;
+  const sources = {
+    'job.mjs': `import { createMachine, fromPromise } from 'xstate';
+      export const job = createMachine({ initial: 'saving', states: {
+        saving: { invoke: { src: fromPromise(async () => {}), onDone: 'end', onError: {} } },
+        end: { type: 'final' },
+      } });`,
+    'one.mjs': moduleOf('job'),
+    'mixed.mjs': moduleOf('job, lock, own: createMachine({ on: { ping: {} } })'),
+    'broken.mjs': moduleOf('job, lost'),
+  };
+  for (const [name, text] of Object.entries(sources))
+    writeFileSync(path.join(folder, 'app', name), text);
+
+  it.each([
+    ['app/one.mjs', 1, 'machines: 1, findings: 1'],
+    ['app/one.mjs --allow-side-effects', 1, 'machines: 1, findings: 1'],
+    ['app/mixed.mjs --strict', 1, 'machines: 3, findings: 1'],
+    ['app/broken.mjs', 2, 'broken.mjs#lost cannot be checked'],
+  ])('is checked by lint %s', (args, code, message) => {
+    const { status, stdout, stderr } = lint(...args.split(' '));
+    expect([status, stderr]).toEqual([code, expect.stringContaining(message)]);
+    expect(stdout).toMatch(/^app.job.mjs:3: saving: .*\(stuck-state\)\n$/u);
+  });
+
+  it.each(['app/one.mjs', 'app/mixed.mjs#job'])('is drawn by diagram %s', (source) => {
+    const args = [mainPath, 'diagram', source, '--format', 'mermaid'];
+    expect(String(spawnSync(process.execPath, args, { cwd: folder }).stdout)).toContain('saving');
   });
 });
 

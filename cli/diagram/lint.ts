@@ -1,12 +1,7 @@
 /** `raftchart lint`: finds machines as `raftchart diagram` does, and prints their faults. */
 import path from 'node:path';
 import { oneLine } from '../../actors/basics/sanitizeText.js';
-import {
-  advisoryRules,
-  failingRules,
-  type LintRule,
-  warningRules,
-} from '../../diagram/lint/lintRules.js';
+import { failingRules, type LintRule } from '../../diagram/lint/lintRules.js';
 import { readSource } from '../../diagram/loading/nodeSourceFiles.js';
 import { badInput, CliError } from '../cliError.js';
 import {
@@ -26,8 +21,6 @@ export interface LintOptions {
   readonly json?: boolean;
   /** Whether warnings count as findings, and skipped files as errors. */
   readonly strict?: boolean;
-  /** Whether advice counts as findings. */
-  readonly failOnAdvice?: boolean;
   /** The accepted findings, each as `RULE` or `RULE:STATE`. */
   readonly ignore?: readonly string[];
   readonly allowSideEffects?: boolean;
@@ -79,7 +72,7 @@ export async function lint(args: readonly string[], options: LintOptions): Promi
 
 async function lintReport(
   args: readonly string[],
-  { ignore = [], strict, failOnAdvice, allowSideEffects }: LintOptions,
+  { ignore = [], strict, allowSideEffects }: LintOptions,
 ): Promise<LintReport> {
   const errors: string[] = [];
   const onError = (error: unknown): [] => {
@@ -118,10 +111,7 @@ async function lintReport(
       hasIgnoreComment(item),
   );
   const open = unique.filter((item) => !accepted.includes(item));
-  const fails = ({ rule }: LocatedFinding) =>
-    rule in failingRules ||
-    (strict === true && rule in warningRules) ||
-    (failOnAdvice === true && rule in advisoryRules);
+  const fails = ({ rule }: LocatedFinding) => strict === true || rule in failingRules;
   const [findings, warnings] = [open.filter(fails), open.filter((item) => !fails(item))];
   return { machines: origins.length, findings, warnings, accepted, errors, skipped };
 }

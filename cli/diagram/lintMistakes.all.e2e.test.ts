@@ -22,7 +22,6 @@ const casesOf5: Cases = {
   'unknown-key': [
     "enrty: 'save'",
     "actions: 'save'",
-    "go: 'b'",
     "entry: { type: 'save', n: 1 }",
     'context: { n: 1 }',
     "on: { go: { taget: 'b' } }",
@@ -30,8 +29,13 @@ const casesOf5: Cases = {
     "on: { after: { 5: 'b' } }",
     `${feed}, onError: 'b'`,
     job("onSuccess: 'b'"),
-    "type: 'parallel', initial: 'x', states: { x: {}, y: {} }",
     `type: 'final', ${feed}`,
+  ],
+  'unused-key': [
+    "comment: 'for the designer'",
+    'strict: true',
+    "on: { go: { target: 'b', internal: true } }",
+    "type: 'parallel', initial: 'x', states: { x: {}, y: {} }",
   ],
   'invalid-value': [
     "type: 'finale'",
@@ -45,6 +49,7 @@ const casesOf5: Cases = {
   ],
   'xstate4-leftover': [
     "onEntry: 'save'",
+    "on: { go: { target: 'b', internal: false } }",
     "on: { go: { in: '#m.b', target: 'b' } }",
     "on: { 'done.invoke.job': 'b' }",
     job('data: {}'),
@@ -85,9 +90,9 @@ const casesOf5: Cases = {
   'missing-reenter': [
     "invoke: { src: 'job', onError: { target: 'a', actions: 'save' } }",
     "after: { 5: 'a' }",
-    "after: { 5: 'b' }, on: { type: 'a' }",
     `${feed}, on: { retry: { target: 'a', actions: 'save' } }`,
   ],
+  'unclear-reenter': ["after: { 5: 'b' }, on: { type: 'a' }"],
   'no-receiver': [
     "entry: raise({ type: 'skpi' })",
     "on: { go: { target: 'b', actions: raise({ type: 'go' }) } }",
@@ -122,7 +127,8 @@ const casesOf5: Cases = {
 };
 
 const casesOf4: Cases = {
-  'unknown-key': [guard("'ok'"), "type: 'parallel', initial: 'gone', states: { x: {} }"],
+  'unknown-key': [guard("'ok'")],
+  'unused-key': ["type: 'parallel', initial: 'gone', states: { x: {} }"],
   'async-function': ['on: { go: { cond: async () => false } }'],
   nothing: [
     "onEntry: send('skip'), on: { go: { cond: (ctx, event) => ctx.n > event.n } }",

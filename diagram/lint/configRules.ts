@@ -70,6 +70,9 @@ const implementationKeys: KeyTable = {
 };
 const allTables = [stateKeys, transitionKeys, invokeKeys, rootKeys, implementationKeys];
 
+/** Keys of XState 4 that a chart still runs correctly without, although they have a replacement. */
+const harmlessKeysOf4 = ['schema', 'key'];
+
 const stateTypes = ['atomic', 'compound', 'parallel', 'final', 'history'];
 
 export function checkConfig(context: LintContext): void {
@@ -130,7 +133,11 @@ class StateChecker {
       if (known.includes(key) || value === undefined || isUnknown(key)) continue;
       if (Object.hasOwn(onlyIn4, key)) {
         const remedy = onlyIn4[key] ? `use ${onlyIn4[key]}` : 'remove it';
-        const rule = key === 'cond' ? 'ignored-cond' : 'xstate4-leftover';
+        // In XState 5, a transition is internal by default.
+        const isHarmless =
+          !onlyIn4[key] || harmlessKeysOf4.includes(key) || (key === 'internal' && value === true);
+        const leftover = isHarmless ? 'unused-key' : 'xstate4-leftover';
+        const rule = key === 'cond' ? 'ignored-cond' : leftover;
         this.#report(rule, [...keys, key], `XState 5 ignores ${key}; ${remedy}`);
         continue;
       }
@@ -139,7 +146,9 @@ class StateChecker {
       const message = onlyIn5.includes(key)
         ? `XState 4 ignores ${key}, which is a key of XState 5`
         : `XState ignores ${key} in ${title}${hint}`;
-      this.#report('unknown-key', [...keys, key], message);
+      // A key that resembles none of XState's may be the application's own annotation.
+      const isForXstate = hint !== '' || /^on[A-Z]/u.test(key);
+      this.#report(isForXstate ? 'unknown-key' : 'unused-key', [...keys, key], message);
     }
   }
 
@@ -159,7 +168,7 @@ class StateChecker {
     if (typeof history === 'string' && !['shallow', 'deep'].includes(history))
       this.#report('invalid-value', ['history'], `history is shallow or deep, not ${history}`);
     if (type === 'parallel' && initial)
-      this.#report('unknown-key', ['initial'], 'initial selects nothing in a parallel state');
+      this.#report('unused-key', ['initial'], 'initial selects nothing in a parallel state');
     if (this.#context.graph.endsMachine(this.#state) && this.#state.invokes.length > 0)
       this.#report(
         'unknown-key',

@@ -73,7 +73,10 @@ export function checkReenter(context: LintContext, state: ChartState): void {
     const subject = subjectToRestart(state, transition);
     if (subject === undefined) continue;
     const message = `${transition.event} targets its own state, but does not restart ${subject}`;
-    context.report('missing-reenter', { state, keys }, `${message}; add reenter: true`);
+    // Another event may well be meant to leave the timer or actor running.
+    const isRestart = transition.trigger !== 'event' || retryPattern.test(transition.type);
+    const rule = isRestart ? 'missing-reenter' : 'unclear-reenter';
+    context.report(rule, { state, keys }, `${message}; add reenter: true`);
   }
 }
 

@@ -7,10 +7,11 @@ import { isRecord } from '../../machines/basics/arrays.js';
 import { majorVersionOf } from '../../machines/xstate/xstateInternals.js';
 import { loadMsMax } from '../../services/platform/loading/nodeImportModule.js';
 import { type LoadedModule, ModuleRunner, messageOf } from './nodeModuleRunner.js';
+import { replicatedMachinesOf } from './nodeRaftchartFacade.js';
 import { isRestricted } from './nodeRestriction.js';
 import { isJson } from './nodeSourceFiles.js';
 import { adoptedMachine, machineOf, rejectionPrefix, xstateVersionAt } from './nodeXstateFacade.js';
-import { parameterReason, placeholder, unknownIn } from './placeholder.js';
+import { parameterReason, placeholder, unknownIn, withoutMarks } from './placeholder.js';
 
 const waitSecondsMax = 10;
 
@@ -34,6 +35,8 @@ export interface SearchOptions {
 export interface FoundMachines {
   readonly machines: readonly FoundMachine[];
   readonly exportNames: readonly string[];
+  /** Whether the file exports a result of `replicate`. */
+  readonly replicates?: boolean;
   /** The imports and globals that placeholders have replaced. */
   readonly replaced: readonly string[];
   /** The errors of the statements that failed. */
@@ -91,11 +94,14 @@ export async function findMachines(
         : outcomeOf(result, false);
     if (outcome) machines.push({ names: [name], isExported: true, isOwn: false, ...outcome });
   }
+  for (const [name, value] of exports)
+    for (const found of replicatedMachines(name, value, machines)) machines.push(found);
   const [doubt] = runner.doubts;
   const doubted = doubt === undefined ? {} : { problem: `its states may depend on ${doubt}` };
   return {
     machines: machines.map((found) => ({ ...doubted, ...found })),
     exportNames: exports.map(([name]) => name),
+    replicates: exports.some(([, value]) => Object.keys(replicatedMachinesOf(value)).length > 0),
     replaced: [...runner.replaced],
     errors: module.errors,
   };
@@ -124,7 +130,6 @@ export async function importMachines(file: string): Promise<FoundMachines | unde
   }
 }
 
-/** Code that waits for a blocked operation, such as a connection, would wait forever. */
 /** Interrupts a module whose code never returns. */
 function withinLoadTime<T>(run: () => T): T {
   try {
@@ -137,6 +142,7 @@ function withinLoadTime<T>(run: () => T): T {
   }
 }
 
+/** Code that waits for a blocked operation, such as a connection, would wait forever. */
 function withTimeout(result: unknown): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const fail = () => reject(new Error(`its code still waits after ${waitSecondsMax} s`));
@@ -189,6 +195,23 @@ async function ownMachines(
     }
   }
   return machines;
+}
+
+/** Returns the machines of an exported result of `replicate`, except those that are `known`. */
+function replicatedMachines(
+  exportName: string,
+  exported: unknown,
+  known: readonly FoundMachine[],
+): FoundMachine[] {
+  return Object.entries(replicatedMachinesOf(exported)).flatMap(([key, value]) => {
+    const outcome = outcomeOf(value, true);
+    const isSame = ({ machine, problem }: FoundMachine) =>
+      machine?.config === outcome?.machine?.config && problem === outcome?.problem;
+    if (outcome === undefined || known.some(isSame)) return [];
+    const isTaken = known.some(({ names }) => names.includes(key));
+    const name = isTaken ? `${exportName}.${key}` : withoutMarks(key);
+    return { names: [name], isExported: false, isOwn: false, ...outcome };
+  });
 }
 
 /** Returns undefined for a value that is no machine, such as one of another library. */

@@ -12,6 +12,7 @@ import process from 'node:process';
 import { runInThisContext } from 'node:vm';
 import { type Compiler, compilerFor } from '../../services/platform/loading/nodeCompiler.js';
 import { type Hooks, hooksName, instrumentPlugin, type Link, ModuleFacts } from './instrument.js';
+import { raftchartFacade } from './nodeRaftchartFacade.js';
 import { isRestricted } from './nodeRestriction.js';
 import { modulePattern, scriptOf } from './nodeSourceFiles.js';
 import { xstateFacade } from './nodeXstateFacade.js';
@@ -262,7 +263,7 @@ export class ModuleRunner {
       const isPackage =
         (isOwn || file.split(path.sep).includes('node_modules')) && file.endsWith('js');
       const exports = isPackage ? createRequire(importer)(file) : this.#load(file).exports;
-      return source === 'raftchart' && isRestricted() ? withoutReplication(exports) : exports;
+      return source === 'raftchart' ? raftchartFacade(exports) : exports;
     } catch (error) {
       return replace(`cannot be loaded: ${messageOf(error)}`);
     }
@@ -287,12 +288,6 @@ export class ModuleRunner {
       return undefined;
     }
   }
-}
-
-/** Replaces `replicate`, which validates machines by starting them, and adds nothing to a chart. */
-function withoutReplication(exports: Exports): Exports {
-  const replicate = placeholder('replicate', 'machines are not replicated for a diagram');
-  return { ...exports, replicate, replicateStrict: replicate };
 }
 
 const esModuleFlag = { value: true, writable: true, configurable: true };
