@@ -83,14 +83,14 @@ describe('a large chart with a shared target', () => {
   const bandsOf = (drawing: Drawing) => svgOf(drawing, '').match(/(?<=<rect class=")gap[^"]*/gu);
 
   it.each([
-    ['states', 'step0 […] → failed'],
-    ['events', 'step0 fail [isFatal] → failed'],
-    ['actions', 'step0 fail [isFatal] report → failed'],
-    ['full', 'step0 fail [isFatal] report → failed'],
+    ['states', 'step1 […] → failed'],
+    ['events', 'step1 fail [isFatal] → failed'],
+    ['actions', 'step1 fail [isFatal] report → failed'],
+    ['full', 'step1 fail [isFatal] report → failed'],
   ] as const)('has rows at the detail %s', async (detail, box) => {
     const drawing = await chooseLayout(pipeline, { detail, direction: 'down' });
     // The compact layout leaves plain arrows out of its tables.
-    expect(boxesOf(drawing)[0]!.replace(' next → step1', '')).toBe(box);
+    expect(boxesOf(drawing)[1]!.replace(' next → step2', '')).toBe(box);
     expect(boxesOf(drawing).at(-1)).toBe('failed also from 11 states');
     expect(drawing.edges.filter(({ to }) => to === 'pipeline.failed')).toHaveLength(1);
   });
@@ -104,7 +104,7 @@ describe('a large chart with a shared target', () => {
   it.each(['states', 'events', 'actions'] as const)(
     'colours its rows at the detail %s',
     async (detail) => {
-      const covered = withCoverage(pipeline, { 'step0: fail line 1': 3 });
+      const covered = withCoverage(pipeline, { 'step1: fail line 1': 3 });
       expect(bandsOf(await chooseLayout(covered, { detail }))).toEqual(Array(10).fill('gap'));
       const [before, after] = [
         pipelineOf(12, { 1: { fail: [] } }),

@@ -15,9 +15,9 @@ const inSteps = (steps: readonly number[], on: object) =>
   Object.fromEntries(steps.map((step) => [step, on]));
 
 describe('a shared target', () => {
-  it('keeps all its arrows in a chart of 20 arrows, and the last one in a chart of 21', () => {
+  it('keeps all its arrows in a chart of 20 arrows, and the first one in a chart of 21', () => {
     expect(sourcesOf(pipeline(10), 'failed')).toHaveLength(10);
-    expect(sourcesOf(pipeline(10, { 5: { back: 'step4' } }), 'failed')).toEqual(['step9']);
+    expect(sourcesOf(pipeline(10, { 5: { back: 'step4' } }), 'failed')).toEqual(['step0']);
   });
 
   it('has at least three sources besides itself', () => {
@@ -28,16 +28,22 @@ describe('a shared target', () => {
     expect(returning([5, 6])).toEqual(['step1', 'step2']);
   });
 
-  it('keeps the arrow of the long way, and not a shortcut', () => {
-    const chart = pipeline(12, inSteps([0, 1, 2], { skip: 'step8' }));
-    expect(sourcesOf(chart, 'step8')).toEqual(['step7']);
+  it('keeps the arrow of the shortest way, and not that of a detour', () => {
+    const { config } = pipelineOf(12, inSteps([3, 4], { back: 'step0' }));
+    const states = {
+      idle: { on: { restrict: 'restricted', begin: 'step0' } },
+      restricted: { on: { allow: 'step0' } },
+      ...config.states,
+    };
+    const machine = createMachine({ ...config, initial: 'idle', states } as never);
+    expect(sourcesOf(chartOf(machine), 'step0')).toEqual(['idle']);
   });
 
   it('keeps another arrow rather than an error', () => {
     const { config } = pipelineOf(12);
-    const step11 = { invoke: { src: 'job', onDone: 'finished', onError: 'failed' } };
-    const machine = createMachine({ ...config, states: { ...config.states, step11 } } as never);
-    expect(sourcesOf(chartOf(machine), 'failed')).toEqual(['step10']);
+    const step0 = { invoke: { src: 'job', onDone: 'step1', onError: 'failed' } };
+    const machine = createMachine({ ...config, states: { ...config.states, step0 } } as never);
+    expect(sourcesOf(chartOf(machine), 'failed')).toEqual(['step1']);
   });
 
   it('needs only the dot if it is initial', () => {
@@ -54,7 +60,7 @@ describe('a shared target', () => {
     const help = { initial: 'open', states: { open: {} } };
     const states = { ...config.states, ...Object.fromEntries(asking), help };
     const machine = createMachine({ ...config, states } as never);
-    expect(sourcesOf(chartOf(machine), 'open')).toEqual(['step6']);
+    expect(sourcesOf(chartOf(machine), 'open')).toEqual(['step3']);
   });
 });
 

@@ -2,19 +2,35 @@
  * Replaces the arrows into the shared targets of a large chart by rows in their source states.
  *
  * Most crossings come from many arrows into one state, such as `error → failed`. Such a target
- * keeps only the arrow of its main path, and says how many other states lead to it.
+ * keeps only the arrow of the shortest way from the initial state, and says how many other states
+ * lead to it.
  *
  * Invariant: a state that arrows connect with the initial state stays connected with it, because
- * the arrow that remains comes from a state that is earlier in the flow.
+ * the shortest ways form a tree, which keeps all its arrows.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { changeOf, type DrawnState, type Edge, edgesOf, groupBy } from './edges.js';
-import { flowOrder, type Link } from './flowOrder.js';
 
 /** A chart with more arrows than this is large. */
 const smallArrowsMax = 20;
 /** A target is shared if at least this many other states lead to it. */
 const sharedSourcesMin = 3;
+
+/** The lengths of arrows. A way takes an error or a removed arrow only if it cannot avoid one. */
+const lengths = { usual: 1, error: 1e4, removed: 1e8 } as const;
+
+/** An arrow, or a step that needs no transition. */
+interface Link {
+  readonly from: string;
+  readonly to: string;
+  readonly edge?: Edge;
+}
+
+interface Way {
+  readonly length: number;
+  /** The arrow by which the way ends, unless its last step needs no transition. */
+  readonly lastEdge?: Edge | undefined;
+}
 
 export function hasManyArrows(chart: Chart): boolean {
   return edgesOf(chart).length > smallArrowsMax;
@@ -44,38 +60,40 @@ export function withSharedTargets(chart: Chart): Chart {
 function edgesAsRows(chart: Chart): readonly Edge[] {
   const states = statesOf(chart);
   const edges = edgesOf(chart).filter(({ from, to }) => from !== to);
-  const ids = states.map(({ id }) => id);
-  const flow = flowOrder(ids, [...edges, ...states.flatMap(implicitLinks)], chart.id);
-  const positions = new Map(flow.map((id, i) => [id, i]));
+  const arrows = edges.map((edge): Link => ({ from: edge.from, to: edge.to, edge }));
+  const ways = shortestWays(chart.id, [...arrows, ...states.flatMap(implicitLinks)]);
+  const lengthThrough = (edge: Edge) =>
+    (ways.get(edge.from)?.length ?? Number.MAX_SAFE_INTEGER) + lengthOf(edge);
+  const enteredWithParent = new Set(states.flatMap(enteredChildren));
   return groupBy(edges, ({ to }) => to)
     .filter(({ length }) => length >= sharedSourcesMin)
     .flatMap((incoming) => {
-      const parent = states.find((state) => enteredChildren(state).includes(incoming[0]!.to));
-      const main = mainEdgeOf(incoming, positions, parent);
-      return incoming.filter((edge) => edge !== main);
+      const { to } = incoming[0]!;
+      const [nearest] = incoming.toSorted((a, b) => lengthThrough(a) - lengthThrough(b));
+      // A state that is entered together with its parent needs no arrow besides its dot.
+      const kept = ways.get(to)?.lastEdge ?? (enteredWithParent.has(to) ? undefined : nearest);
+      return incoming.filter((edge) => edge !== kept);
     });
 }
 
-/**
- * Returns the arrow that a shared target keeps: that of the last state before it in the flow, and
- * if possible no error. If the target is entered together with its `parent`, its main path is that
- * of the parent, unless the flow reaches it from outside.
- */
-function mainEdgeOf(
-  incoming: readonly Edge[],
-  positions: ReadonlyMap<string, number>,
-  parent: ChartState | undefined,
-): Edge | undefined {
-  const inside = new Set(parent && statesOf(parent).map(({ id }) => id));
-  const forward = incoming
-    .filter(({ from, to }) => !inside.has(from) && positions.get(from)! < positions.get(to)!)
-    .sort(
-      (a, b) =>
-        Number(isRemoved(a)) - Number(isRemoved(b)) ||
-        Number(isError(a)) - Number(isError(b)) ||
-        positions.get(b.from)! - positions.get(a.from)!,
-    );
-  return forward[0] ?? (parent === undefined ? incoming[0] : undefined);
+/** Dijkstra's algorithm. Of equally short ways, a state gets the one that is found first. */
+function shortestWays(start: string, links: readonly Link[]): ReadonlyMap<string, Way> {
+  const outgoing = new Map(
+    groupBy(links, ({ from }) => from).map((group) => [group[0]!.from, group]),
+  );
+  const ways = new Map<string, Way>([[start, { length: 0 }]]);
+  const open = new Set([start]);
+  while (open.size > 0) {
+    const id = [...open].reduce((a, b) => (ways.get(b)!.length < ways.get(a)!.length ? b : a));
+    open.delete(id);
+    for (const { to, edge } of outgoing.get(id) ?? []) {
+      const length = ways.get(id)!.length + lengthOf(edge);
+      if (length >= (ways.get(to)?.length ?? Number.POSITIVE_INFINITY)) continue;
+      ways.set(to, { length, lastEdge: edge });
+      open.add(to);
+    }
+  }
+  return ways;
 }
 
 /** Returns the steps that need no transition: to initial states, and from a child to its parent. */
@@ -98,8 +116,11 @@ function enteredChildren({ type, initial, states }: ChartState): readonly string
     .map(({ id }) => id);
 }
 
-function isError({ transitions }: Edge): boolean {
-  return transitions.every(({ trigger }) => trigger === 'error');
+function lengthOf(edge: Edge | undefined): number {
+  if (edge === undefined) return 0;
+  if (isRemoved(edge)) return lengths.removed;
+  const isError = edge.transitions.every(({ trigger }) => trigger === 'error');
+  return isError ? lengths.error : lengths.usual;
 }
 
 function isRemoved(edge: Edge): boolean {
