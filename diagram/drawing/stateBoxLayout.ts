@@ -171,8 +171,9 @@ function propertyLines(
   state: DrawnState,
   { lengthMax = 2 * cellLengthMax, lines: moreLines = [] }: CardOptions = {},
 ): readonly TextLine[] {
+  const sources = rowSourceText(state);
   const lines: readonly TextLine[] = [
-    ...rowSourceLines(state.rowSourceCount),
+    ...(sources === undefined ? [] : [[{ text: sources, tone: 'target' } as const]]),
     ...descriptionLines(state.description).map((text): TextLine => [{ text, tone: 'hint' }]),
     ...propertiesOf(state).map(
       ({ label, texts, isAction }): TextLine => [
@@ -187,9 +188,8 @@ function propertyLines(
 }
 
 /** Says how many states lead to a shared target without an arrow. */
-function rowSourceLines(count = 0): readonly TextLine[] {
-  const text = `also from ${count} ${count === 1 ? 'state' : 'states'}`;
-  return count === 0 ? [] : [[{ text, tone: 'target' }]];
+export function rowSourceText({ rowSourceCount: count = 0 }: DrawnState): string | undefined {
+  return count === 0 ? undefined : `also from ${count} ${count === 1 ? 'state' : 'states'}`;
 }
 
 function rowsOf(

@@ -17,6 +17,7 @@ import {
   type Point,
   textFontSize,
 } from './drawing.js';
+import { rowSourceText } from './stateBoxLayout.js';
 import { charactersWidth } from './textLayout.js';
 import { styleOf, type Theme } from './theme.js';
 
@@ -152,20 +153,34 @@ function svgOfHistory({ state: { history }, kind, box }: PlacedState): readonly 
   return [`<circle class="state" ${circle} aria-label="${historySymbols[history]}"/>`];
 }
 
-/** Covers each row that has a target with an invisible box, which a page makes clickable. */
+/**
+ * Covers each row that has a target, and the line that counts the sources of a shared target, with
+ * an invisible box, which a page makes clickable.
+ */
 function svgOfLinks(
-  { box, card }: PlacedState,
+  { state, box, card }: PlacedState,
   indexes: ReadonlyMap<string, number>,
 ): readonly string[] {
-  return card.rows
-    .filter(({ targets }) => targets.length > 0)
-    .map((row) => {
-      const targets = row.targets.map((id) => indexes.get(id)).join(' ');
-      return `<rect class="link" ${rowAttributes(box, row)} data-targets="${targets}"/>`;
-    });
+  const link = (band: Band, data: string) =>
+    `<rect class="link" ${rowAttributes(box, band)} ${data}/>`;
+  const sources = rowSourceText(state);
+  return [
+    ...card.texts
+      .filter(({ line }) => sources !== undefined && line[0]?.text === sources)
+      .map(({ y }) =>
+        link({ top: y - 13, height: lineHeight }, `data-sources-of="${indexes.get(state.id)}"`),
+      ),
+    ...card.rows
+      .filter(({ targets }) => targets.length > 0)
+      .map((row) =>
+        link(row, `data-targets="${row.targets.map((id) => indexes.get(id)).join(' ')}"`),
+      ),
+  ];
 }
 
-function rowAttributes({ x, y, width }: Box, { top, height }: PlacedRow): string {
+type Band = Pick<PlacedRow, 'top' | 'height'>;
+
+function rowAttributes({ x, y, width }: Box, { top, height }: Band): string {
   return numericAttributes({ x: x + 1, y: y + top, width: width - 2, height });
 }
 

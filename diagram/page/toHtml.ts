@@ -2,7 +2,9 @@
 
 import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Chart } from '../chart.js';
+import { uniqueNames } from '../descriptions.js';
 import { chooseLayout } from '../drawing/chooseLayout.js';
+import { withSharedTargets } from '../drawing/sharedTargets.js';
 import { svgOf } from '../drawing/svg.js';
 import { knownPictureOptions, type PictureOptions } from '../drawing/toSvg.js';
 import { escapeXml } from '../escaping.js';
@@ -16,7 +18,11 @@ export async function toHtml(chart: Chart, options: PictureOptions = {}): Promis
   assertKnownOptions('toHtml', options, knownPictureOptions);
   const { title = chart.name, theme = 'auto' } = options;
   const picture = svgOf(await chooseLayout(chart, options), title, theme, chart);
-  const data = JSON.stringify(chart).replaceAll('<', '\\u003c');
+  const drawn = options.allArrows ? chart : withSharedTargets(chart);
+  const data = JSON.stringify({ chart: drawn, names: [...uniqueNames(chart)] }).replaceAll(
+    '<',
+    '\\u003c',
+  );
   const policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
   return `<!doctype html>
 <html lang="en" style="color-scheme:${theme === 'auto' ? 'light dark' : theme}">

@@ -23,6 +23,8 @@ export class Folding {
     const elements = /** @type {NodeListOf<SVGGraphicsElement>} */ (svg.querySelectorAll(selector));
     this.#items = [...elements].map((element) => ({
       element,
+      /** The state whose exits the element shows while that state is collapsed. */
+      exitsOf: element.parentElement?.dataset['exitsOf'],
       box: element.getBBox(),
       attributes: Object.fromEntries([...element.attributes].map((a) => [a.name, a.value])),
     }));
@@ -37,8 +39,13 @@ export class Folding {
     });
     /** @type {[Span[], Span[]]} */
     const used = [[], []];
-    for (const { element, box, attributes } of this.#items) {
-      const isHidden = holes.some((hole) => isInside(box, hole));
+    /** The collapsed states that lie in no other. Their frames precede their exits. */
+    const outermost = new Set();
+    for (const { element, exitsOf, box, attributes } of this.#items) {
+      const isHidden =
+        exitsOf === undefined ? holes.some((hole) => isInside(box, hole)) : !outermost.has(exitsOf);
+      const { state = '', header } = element.dataset;
+      if (!isHidden && header !== undefined && this.collapsed.has(state)) outermost.add(state);
       element.style.display = isHidden ? 'none' : '';
       if (isHidden) continue;
       for (const part of rigidParts(element, box, attributes['d'])) {

@@ -1,5 +1,7 @@
 /** Moves and zooms the picture with the mouse, the wheel, two fingers or the keyboard. */
 
+const readableScale = 1.2;
+
 export class PanZoom {
   #view;
   #svg;
@@ -24,10 +26,22 @@ export class PanZoom {
     addEventListener('resize', () => this.#draw());
   }
 
+  /** Centres a box unless it is in view, and zooms out only if necessary. @param {DOMRect} box */
+  follow(box) {
+    const { x, y, width, height } = this.#svg.viewBox.baseVal;
+    const isAcross = box.x >= x && box.x + box.width <= x + width;
+    if (!isAcross || box.y < y || box.y + box.height > y + height) this.show(box, this.#scale);
+  }
+
+  /** Centres a box at a readable size, or at the reader's larger one. @param {DOMRect} box */
+  goTo(box) {
+    this.show(box, Math.max(readableScale, this.#scale));
+  }
+
   /** Centres a box of the picture, and zooms so that it fits. @param {DOMRect} box */
-  show({ x, y, width, height }) {
+  show({ x, y, width, height }, scaleMax = readableScale) {
     const { clientWidth, clientHeight } = this.#view;
-    this.#scale = Math.min(1.2, clientWidth / (width + 30), clientHeight / (height + 30));
+    this.#scale = Math.min(scaleMax, clientWidth / (width + 30), clientHeight / (height + 30));
     this.#origin = {
       x: x + (width - clientWidth / this.#scale) / 2,
       y: y + (height - clientHeight / this.#scale) / 2,

@@ -2,8 +2,10 @@
 
 /**
  * @typedef {{ event: string, type: string, guard?: string, isFallback?: boolean,
- *   targets: string[], reenters: boolean }} Transition
+ *   targets: string[], rowTargets?: string[], reenters: boolean, taken?: number | true,
+ *   change?: string }} Transition
  * @typedef {{ id: string, name: string, type: string, history?: string, isInvoked?: boolean,
+ *   isActive?: boolean, hiddenStates?: number, change?: string,
  *   initial?: { targets: string[] }, transitions: Transition[], states: State[] }} State
  * @typedef {{ active: Set<State>, history: Map<State, State[]> }} Configuration
  * @typedef {{ source: State, transition: Transition }} Choice
@@ -11,6 +13,8 @@
 
 /** The most steps that one event may cause, so that a cycle of `always` transitions ends. */
 const microstepsMax = 100;
+
+const doneStatePrefix = 'xstate.done.state.';
 
 export class Stepper {
   /** @type {Map<string, State>} */
@@ -45,6 +49,16 @@ export class Stepper {
     return this.#settle(configuration, new Set());
   }
 
+  /** Returns the states that the chart marks as active, or else the start. */
+  marked() {
+    if (!this.#root.isActive) return this.start();
+    /** @type {Configuration} */
+    const configuration = { active: new Set(), history: new Map() };
+    for (const state of this.byId.values()) if (state.isActive) this.#enter(configuration, state);
+    this.#complete(configuration, this.#root);
+    return configuration;
+  }
+
   /** Returns the transitions that could be taken. @param {Configuration} configuration */
   choices(configuration) {
     /** @type {Map<Transition, Choice>} */
@@ -53,6 +67,7 @@ export class Stepper {
       const decided = new Set();
       for (const choice of this.#candidates(leaf)) {
         if (decided.has(choice.transition.type)) continue;
+        if (this.#awaitsFinalState(configuration, choice.transition)) continue;
         if (choice.transition.guard === undefined) decided.add(choice.transition.type);
         choices.set(choice.transition, choice);
       }
@@ -74,6 +89,21 @@ export class Stepper {
   leaves({ active }) {
     const isLeaf = (/** @type {State} */ state) => state.states.every((child) => child.isInvoked);
     return [...this.byId.values()].filter((state) => active.has(state) && isLeaf(state));
+  }
+
+  /**
+   * Whether a transition is the `onDone` of a state that has not finished. That is unknown if the
+   * chart leaves out the state's children.
+   * @param {Configuration} configuration @param {Transition} transition
+   */
+  #awaitsFinalState(configuration, { type }) {
+    if (!type.startsWith(doneStatePrefix)) return false;
+    const state = this.byId.get(type.slice(doneStatePrefix.length));
+    if (state === undefined) return false;
+    const hides = (/** @type {State} */ s) =>
+      configuration.active.has(s) && s.hiddenStates !== undefined;
+    const isUnknown = hides(state) || (state.type === 'parallel' && state.states.some(hides));
+    return !isUnknown && !this.#isDone(configuration, state);
   }
 
   /** Returns the transitions of a state and its ancestors in its machine. @param {State} leaf */
@@ -179,7 +209,7 @@ export class Stepper {
       const finished = [...nowDone].findLast((state) => !reported.has(state));
       if (finished === undefined) break;
       reported.add(finished);
-      this.#dispatch(configuration, `xstate.done.state.${finished.id}`);
+      this.#dispatch(configuration, doneStatePrefix + finished.id);
     }
     return configuration;
   }
@@ -193,7 +223,8 @@ export class Stepper {
   #isDone(c, state) {
     const children = state.states.filter((child) => c.active.has(child) && !child.isInvoked);
     return state.type === 'parallel'
-      ? children.length > 0 && children.every((child) => this.#isDone(c, child))
+      ? children.length > 0 &&
+          children.every((child) => child.type === 'final' || this.#isDone(c, child))
       : children.some(({ type }) => type === 'final');
   }
 
