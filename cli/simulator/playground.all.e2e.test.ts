@@ -21,6 +21,7 @@ import {
   openPage,
   SharedPage,
 } from '../../ui/testSupport/browser.fixture.js';
+import { staleDiskSchedule } from '../../ui/testSupport/pageFilms.fixture.js';
 
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-playground-'));
@@ -190,6 +191,73 @@ describe('the playground’s page', needs(chromiumProgram), () => {
     await seek(page, 720);
     await press('ArrowRight', 'ArrowRight');
     expect(await page.locator('.step dl').innerText()).toBe(before);
+  });
+
+  it('plays on Space after a click on a server, and kills the leader on a capital K', async () => {
+    const page = await open();
+    await click(page, /^Cut$/u, 'Isolate', /^S3,/u);
+    await page.keyboard.press('K');
+    await button(page, 'S1 killed: end').waitFor();
+    await page.keyboard.press('Space');
+    await button(page, 'Pause the run').waitFor();
+    await button(page, 'S3 isolated: end').waitFor();
+  });
+
+  it('makes one fault of two clicks that come before the simulator responds', async () => {
+    const page = await open();
+    await button(page, 'Kill the leader').evaluate((element) => {
+      element.click();
+      element.click();
+    });
+    await button(page, 'S1 killed: end').waitFor();
+    await click(page, 'S1 killed: end');
+    await shows(page, 'No fault is active.');
+    await click(page, 'Share');
+    const saving = page.waitForEvent('download');
+    await click(page, 'Download');
+    expect(JSON.parse(readFileSync(await (await saving).path(), 'utf8')).windows).toHaveLength(1);
+  });
+
+  it('keeps the user’s forks through a lesson and a search, until Start over', async () => {
+    const page = await open();
+    const forks = page.getByLabel('Fork', { exact: true });
+    await click(page, 'Kill the leader', 'Take a lesson');
+    await click(page, /^Pause$/u, /^S2,/u);
+    await button(page, 'S2 paused: end').waitFor();
+    await click(page, /^Next$/u);
+    await shows(page, 'Step 2 of');
+    await shows(page, 'No fault is active.');
+    expect(await forks.getByRole('option').count()).toBe(4);
+    await page.getByLabel('Known bug').selectOption('B8');
+    await click(page, 'Search');
+    await shows(page, /Write lost/u);
+    expect(await forks.getByRole('option').count()).toBe(5);
+    await forks.selectOption({ index: 1 });
+    await settled(page);
+    await seek(page, 800);
+    await button(page, 'S1 killed: end').waitFor();
+    await click(page, 'Help', 'Start over');
+    await forks.waitFor({ state: 'detached' });
+  });
+
+  it('says that a tool has no effect after a failure has ended the run', async () => {
+    const page = await open(fragmentOf(JSON.stringify({ ...staleDiskSchedule, seed: 1 })));
+    await page.keyboard.press('End');
+    await click(page, /^Pause$/u, /^S2,/u);
+    await page.getByRole('alert').getByText('The run has ended.').waitFor();
+  });
+
+  it('keeps the chips of many faults inside their card', async () => {
+    const windows = [0, 1, 2, 3, 4].flatMap((server) => [
+      { at: 20, dur: 900, fault: { kind: 'slowDisk', server, extraMs: 1 } },
+      { at: 20, dur: 900, fault: { kind: 'drift', server, percent: 1 } },
+    ]);
+    const page = await open(
+      `${fragmentOf(JSON.stringify({ servers: 5, forMs: 200, windows }))}&at=50`,
+    );
+    const faults = page.getByRole('group', { name: 'Active faults' });
+    expect(await faults.getByRole('button').count()).toBe(10);
+    expect(await faults.evaluate((list) => list.scrollWidth - list.clientWidth)).toBe(0);
   });
 
   it('cuts the links that the pointer is dragged across', async () => {

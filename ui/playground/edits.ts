@@ -27,13 +27,18 @@ function withPatch(scenario: Scenario, patch: Partial<Schedule<number>>): Scenar
   return { ...scenario, schedule: { ...scenario.schedule, ...patch } };
 }
 
+/** Adds a fault, unless the same one starts at that time already, as after a double click. */
 export function withFault(
   scenario: Scenario,
   at: number,
   fault: Fault,
   dur = untilHealedMs,
 ): Scenario {
-  return withPatch(scenario, { windows: [...scenario.schedule.windows, { at, dur, fault }] });
+  const { windows } = scenario.schedule;
+  const added: FaultWindow = { at, dur, fault };
+  const isSame = (other: FaultWindow) =>
+    other.at === at && other.dur === dur && JSON.stringify(other.fault) === JSON.stringify(fault);
+  return windows.some(isSame) ? scenario : withPatch(scenario, { windows: [...windows, added] });
 }
 
 export function withHealed(

@@ -29,7 +29,11 @@ export function App({ session }: { readonly session: Session }): JSX.Element {
   useEffect(() => {
     const listener = (event: KeyboardEvent) => onKey(event, session, open);
     addEventListener('keydown', listener);
-    return () => removeEventListener('keydown', listener);
+    addEventListener('click', releaseFocus);
+    return () => {
+      removeEventListener('keydown', listener);
+      removeEventListener('click', releaseFocus);
+    };
   }, []);
   const Dialog = dialog && dialogs[dialog];
   const isPhone = phoneWidth.matches;
@@ -193,7 +197,7 @@ function Pickers({ session, open }: HeaderProps): JSX.Element {
           {forks.map(({ forkedMs }, n) => (
             <option value={n}>
               Fork {forkName(n)}
-              {n > 0 && `, at ${seconds(forkedMs)}`}
+              {forkedMs > 0 && `, at ${seconds(forkedMs)}`}
             </option>
           ))}
         </select>
@@ -202,6 +206,13 @@ function Pickers({ session, open }: HeaderProps): JSX.Element {
       {bug && <b class="bug">Bug on: {bug.name}</b>}
     </div>
   );
+}
+
+/** A button that the pointer has clicked gives up the focus, so that Space plays and pauses. */
+function releaseFocus({ detail, target }: MouseEvent): void {
+  const button = (target as Element).closest<HTMLElement>('button, [role=button]');
+  // A click that the keyboard has caused has the count 0.
+  if (detail > 0 && !button?.closest('dialog')) button?.blur();
 }
 
 function onKey(event: KeyboardEvent, session: Session, open: OpenDialog): void {
@@ -221,6 +232,7 @@ function onKey(event: KeyboardEvent, session: Session, open: OpenDialog): void {
     ['+', () => player.zoom(0.5)],
     ['-', () => player.zoom(2)],
     ['k', () => killLeader(session)],
+    ['K', () => killLeader(session)],
     ['Escape', () => session.pickTool(tools[0]!)],
     ['?', () => open('help')],
   ]);

@@ -125,7 +125,7 @@ export function HelpDialog({ session, onClose }: Props): JSX.Element {
         <button type="button" onClick={toggleTheme}>
           Switch light and dark
         </button>
-        <button type="button" onClick={() => void session.reset().then(onClose)}>
+        <button type="button" onClick={() => void session.startOver().then(onClose)}>
           Start over
         </button>
       </div>

@@ -4,12 +4,25 @@ import { LogGrid, type LogMark, type LogRow } from '../../components/LogGrid.js'
 import { entryAt } from '../../logTail.js';
 import { withHealed } from '../edits.js';
 import { faultText } from '../faultText.js';
-import { leaderAmong, roleIn, type ServerState, serverName } from '../recording.js';
+import {
+  leaderAmong,
+  type RecordedFault,
+  roleIn,
+  type ServerState,
+  serverName,
+} from '../recording.js';
 import type { Session } from './session.js';
 
 export function LogsPanel({ session }: { readonly session: Session }): JSX.Element {
   const { servers, activeFaults } = session.player;
-  const faults = activeFaults.filter(({ fault }) => fault.kind !== 'change');
+  // If two faults have stopped a server, the end of either one restarts it.
+  const isOver = ({ fault, server = -1 }: RecordedFault) =>
+    (fault.kind === 'kill' || fault.kind === 'crash') && servers[server]?.status === 'up';
+  const faults = activeFaults.filter((it) => it.fault.kind !== 'change' && !isOver(it));
+  const end = (text: string) => {
+    const ended = faults.filter((fault) => faultText(fault) === text);
+    session.edit(({ scenario, at }) => withHealed(scenario, at, ended));
+  };
   const leader = servers[leaderAmong(servers) ?? -1];
   return (
     <section class="card logs" aria-label="Logs">
@@ -24,14 +37,14 @@ export function LogsPanel({ session }: { readonly session: Session }): JSX.Eleme
         {faults.length + session.pendingChanges.length === 0 && (
           <span class="muted">No fault is active.</span>
         )}
-        {faults.map((fault) => (
+        {[...new Set(faults.map(faultText))].map((text) => (
           <button
             type="button"
             class="chip"
-            aria-label={`${faultText(fault)}: end this fault`}
-            onClick={() => session.edit(({ scenario, at }) => withHealed(scenario, at, [fault]))}
+            aria-label={`${text}: end this fault`}
+            onClick={() => end(text)}
           >
-            {faultText(fault)} <span aria-hidden="true">✕</span>
+            {text} <span aria-hidden="true">✕</span>
           </button>
         ))}
       </div>

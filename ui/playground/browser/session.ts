@@ -23,6 +23,8 @@ interface Fork {
   seenMs: number;
   /** The time at which this fork diverged from the run that it was forked from. */
   readonly forkedMs: number;
+  /** Whether the user has edited or forked this run. It then stays when another run opens. */
+  isKept?: true;
 }
 
 interface LessonState {
@@ -37,6 +39,8 @@ const schedulesPerSearch = 1_000;
 
 /** The cursor's initial time, in ms. A leader has been elected by then, and a write is due. */
 const initialCursorMs = 720;
+
+const endedNotice = 'The run has ended. Go back in time to change it.';
 
 export function scheduleFileOf({ seed, schedule }: Scenario): string {
   return JSON.stringify({ seed, ...schedule });
@@ -59,6 +63,8 @@ export class Session {
   readonly tried = new Map<string | undefined, number>();
   #selected: number | undefined;
   #lastLeader = 0;
+  /** The unedited run of the current lesson. */
+  #lessonFork: Fork | undefined;
   readonly #recorder = new SimulatorWorker();
   readonly #searcher = new SimulatorWorker();
   readonly #onChange: () => void;
@@ -120,6 +126,13 @@ export class Session {
     if (!prefersReducedMotion()) this.player.play();
   }
 
+  /** Opens the initial scenario, and discards all forks. */
+  async startOver(): Promise<void> {
+    await this.reset();
+    this.forks = [this.fork];
+    this.update();
+  }
+
   /** Returns a URL for this run and cursor position, or undefined if it would be too long. */
   async link(): Promise<string | undefined> {
     const { scenario, digest } = this.recording;
@@ -165,20 +178,26 @@ export class Session {
     const at = editTime(player.ms);
     const { servers, activeFaults } = player;
     const oldScenario = this.fork.scenario;
+    const { endMs, scenario: recorded } = this.recording;
+    // A run that ends before its schedule does was stopped by a failure.
+    if (at > endMs && endMs < recorded.schedule.forMs) return this.update({ notice: endedNotice });
     const edited = change({ scenario: oldScenario, at, servers, activeFaults });
     if (typeof edited === 'string') return this.update({ notice: edited });
+    if (edited === oldScenario) return;
     const { forMs } = oldScenario.schedule;
     if (at > runMsMax) return this.update({ notice: 'The run has reached its longest duration.' });
+    this.fork.isKept = true;
     if (forks || at < this.fork.seenMs || this.lesson !== undefined) this.#addFork(at);
     const addedWindow = edited.schedule.windows[oldScenario.schedule.windows.length];
     this.notice = undefined;
     const scenario = at + 1_000 > forMs ? extendRun(edited) : edited;
     const changes = [...this.pendingChanges, ...changesBetween(oldScenario, edited)];
     void this.#rerun(scenario, at, changes).then((didRun) => {
-      if (!didRun || addedWindow === undefined) return;
-      if (this.recording.faults.some((fault) => fault.at === at)) return;
+      if (!didRun) return;
+      if (at > this.recording.endMs) return this.update({ notice: endedNotice });
+      if (addedWindow === undefined || this.recording.faults.some((it) => it.at === at)) return;
       const notice = 'Skipped: losing the disks of a majority is outside Raft’s fault model.';
-      if (at <= this.recording.endMs) this.update({ notice });
+      this.update({ notice });
     });
   }
 
@@ -203,9 +222,16 @@ export class Session {
   async showStep(lesson: Lesson, step: number): Promise<void> {
     const { bug, plusMs = 0, focus } = lesson.steps[step]!;
     const isSameLesson = this.lesson?.lesson === lesson;
-    const isOpen = isSameLesson && this.forks.length === 1 && this.fork.scenario.bug === bug;
-    if (!isOpen)
-      await this.#open(scheduleFileOf(lesson.scenario), bug, isSameLesson ? this.player.ms : 0, 0);
+    const file = scheduleFileOf(lesson.scenario);
+    const fork = isSameLesson ? this.#lessonFork : undefined;
+    if (fork === undefined || fork.scenario.bug !== bug) {
+      await this.#open(file, bug, isSameLesson ? this.player.ms : 0, 0);
+      this.#lessonFork = this.fork;
+    } else if (fork !== this.fork) {
+      this.player.recording = await this.#record(file, bug);
+      this.fork = fork;
+      this.player.seek(this.player.ms);
+    }
     history.replaceState(null, '', `#lesson=${lesson.id}`);
     const index = eventOfStep(lesson, step, this.recording);
     this.#selected = focus;
@@ -254,16 +280,16 @@ export class Session {
   }
 
   #addFork(forkedMs: number): void {
-    this.fork = { scenario: this.fork.scenario, seenMs: forkedMs, forkedMs };
+    this.fork = { scenario: this.fork.scenario, seenMs: forkedMs, forkedMs, isKept: true };
     this.forks.push(this.fork);
   }
 
-  /** Replaces all forks with a new run. Rejects if its schedule is invalid. */
+  /** Opens a run beside the forks that the user has made. Rejects if its schedule is invalid. */
   async #open(file: string, bug: string | undefined, atMs: number, seenMs?: number): Promise<void> {
     const recording = await this.#record(file, bug);
     this.stopSearch();
     this.fork = { scenario: recording.scenario, seenMs: seenMs ?? recording.endMs, forkedMs: 0 };
-    this.forks = [this.fork];
+    this.forks = [...this.forks.filter(({ isKept }) => isKept), this.fork];
     this.lesson = this.notice = this.linkStart = this.#selected = undefined;
     this.player ??= new Player(recording, () => this.#onCursorMoved());
     this.player.recording = recording;
