@@ -117,6 +117,7 @@ describe('raftchart simulate', () => {
       'trace.jsonl',
     ]);
     const page = readFileSync(path.join(out, 'page.html'), 'utf8');
+    expect(page).toContain('"guards":[{');
     expect(page).toContain('"futures":{"of":1,"moments":');
     const replayed = await run(folder, ...replay!.split(' '), '--json');
     expect(replayed.code).toBe(1);

@@ -82,7 +82,7 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   const result = await runWithProgress(steps, options, { startedMs, shouldStop });
   const wallMs = performance.now() - startedMs;
   const failure = clearest(result);
-  const film = failure && recordRun(failure.case);
+  const film = failure && recordRun(failure.case, { guards: true });
   const { futures: forkCount = failure && isKvCase(failure.case) ? 0 : defaultForkCount } = options;
   const futures = film && forkCount > 0 ? await runForks(film, forkCount, shouldStop) : undefined;
   process.off('SIGINT', onInterrupt);

@@ -283,8 +283,8 @@ export function brokenLaw(
 function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>): Film {
   const { stateMachine, model, machine, laws = lawsFor(model) } = options;
   if (stateMachine === undefined)
-    return recordCase(testCase as never, { laws: options.laws, machine });
-  return film({ ...testCase, stateMachine, model, machine, laws });
+    return recordCase(testCase as never, { laws: options.laws, machine, guards: true });
+  return film({ ...testCase, stateMachine, model, machine, laws, guards: true });
 }
 
 /** Forks a failing run at many points in time, and simulates several continuations from each. */

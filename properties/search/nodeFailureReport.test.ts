@@ -43,6 +43,7 @@ describe('the report of a violation', () => {
     const read = (name: string) => readFileSync(path.join(report!, name), 'utf8');
     expect(parseSchedule(read('schedule.json'), 'it').seed).toBe(found.case.seed);
     expect(read('page.html')).toContain('No Leader! is violated');
+    expect(read('page.html')).toContain('"guards":[{');
     expect(read('page.html')).toMatch(/"futures":\{"of":1,"moments":\[(?:\{[^}]+\},?){60}\]/u);
   });
 

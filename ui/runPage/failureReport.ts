@@ -18,9 +18,11 @@ export function failureReport(
   { command, futures, isSum }: ReportOptions,
 ): ReadonlyMap<string, string> {
   const { schedule, seed, servers, trace, run } = film;
+  // Only the page shows guards, so that the file equals the output of `replay --json`.
+  const events = trace.map((event) => ({ ...event, guards: undefined }));
   const files = new Map<string, string>([
     ['schedule.json', scheduleText({ schedule, seed })],
-    ['trace.jsonl', traceText({ seed, servers }, trace)],
+    ['trace.jsonl', traceText({ seed, servers }, events)],
   ]);
   if (isSum) files.set('history.jsonl', sumHistoryText(run.history));
   files.set('page.html', toHtml(film, { command, futures }));

@@ -13,7 +13,8 @@ import {
   launchChromium,
   SharedPage,
 } from '../testSupport/browser.fixture.js';
-import { brokenFilm, eventfulFilm } from '../testSupport/pageFilms.fixture.js';
+import { brokenFilm, eventfulFilm, wrongResultFilm } from '../testSupport/pageFilms.fixture.js';
+import type { PageRun } from './runViewModel.js';
 import { toHtml } from './toHtml.js';
 
 /** Options for polling asynchronous effects in the browser. */
@@ -63,6 +64,7 @@ describe('the page', needs(chromiumProgram), () => {
 
   beforeAll(async () => {
     writeFileSync(path.join(folder, 'broken.html'), toHtml(brokenFilm(), { command, futures }));
+    writeFileSync(path.join(folder, 'wrong.html'), toHtml(wrongResultFilm()));
     writeFileSync(path.join(folder, 'big.html'), toHtml(eventfulFilm()));
     writeFileSync(path.join(folder, 'empty.html'), toHtml(eventfulFilm(0)));
     browser = await launchChromium();
@@ -137,6 +139,25 @@ describe('the page', needs(chromiumProgram), () => {
     await page.keyboard.press('Escape');
     await page.keyboard.press('ArrowLeft');
     expect(await panelOf(page).textContent()).not.toContain('LEADS');
+  });
+
+  it('goes to the wrong result of a history that is not linearizable', async () => {
+    const page = await open('wrong.html');
+    expect(await page.getByRole('banner').textContent()).toContain('in a result for client 0');
+    await page.keyboard.press('End');
+    await page.keyboard.press('b');
+    expect(await panelOf(page).textContent()).toMatch(/result: 99.*no linearization explains/u);
+  });
+
+  it('searches guards and changes', async () => {
+    const page = await open('wrong.html');
+    const { events } = JSON.parse((await page.locator('#run').textContent())!) as PageRun;
+    const { guard } = events.flatMap(({ guards = [] }) => guards).at(-1)!;
+    for (const query of [guard, 'votedFor']) {
+      await page.getByRole('searchbox').fill(query);
+      expect(await page.getByRole('status').textContent()).toMatch(/^\d+ of \d+$/u);
+      expect(await panelOf(page).locator('dl').textContent()).toContain(query);
+    }
   });
 
   it('selects the step or the request under the pointer, and grows with the screen', async () => {

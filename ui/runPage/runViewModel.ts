@@ -21,6 +21,8 @@ export interface PageRun {
   readonly ok: boolean;
   /** The first violation, if any. */
   readonly violation?: Violation;
+  /** If the violation is a wrong result: the index of the event in which the client receives it. */
+  readonly wrongResult?: number;
   readonly seed: number;
   readonly digest: string;
   readonly endMs: number;
@@ -29,6 +31,8 @@ export interface PageRun {
   readonly command?: string;
   /** The events in order: the event with number n is at index n - 1. */
   readonly events: readonly PageEvent[];
+  /** The number of events that were delivered to servers, which `raftchart replay` prints. */
+  readonly deliveredCount: number;
   readonly lanes: readonly Lane[];
   readonly arrows: readonly Arrow[];
   readonly bands: readonly FaultBand[];
@@ -65,17 +69,17 @@ export interface PageOptions {
 export function pageRun(film: Film, { command, futures }: PageOptions = {}): PageRun {
   const { run, seed, schedule, servers, linearization } = film;
   const trace = requireComplete(film.trace);
-  const [violation] = run.violations;
   return {
     version: 1,
     ok: run.ok,
-    ...(violation && { violation }),
+    ...violationOf(film),
     seed,
     digest: run.digest,
     endMs: run.virtualMs,
     schedule: scheduleText({ schedule, seed }),
     ...(command !== undefined && { command }),
     events: pageEvents(film, trace),
+    deliveredCount: run.events,
     lanes: lanesOf(film),
     arrows: arrowsOf(servers, trace),
     bands: bandsOf(servers, trace, run.virtualMs),
@@ -84,6 +88,20 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
     ...(linearization?.explanation !== undefined && { explanation: linearization.explanation }),
     ...(futures && { futures }),
   };
+}
+
+/** Linearizability is checked at the end of a run, but the page points at the wrong result. */
+function violationOf(recording: Film): Pick<PageRun, 'violation' | 'wrongResult'> {
+  const { run, trace, linearization } = recording;
+  const [violation] = run.violations;
+  if (violation === undefined) return {};
+  const operation = violation.law === 'Linearizability' ? linearization?.stuckAt[0] : undefined;
+  const wrongResult = trace.findLastIndex(
+    (event) => 'operation' in event && event.operation === operation,
+  );
+  if (operation === undefined || wrongResult < 0) return { violation };
+  const server = `client ${run.history[operation]!.client}`;
+  return { violation: { ...violation, at: trace[wrongResult]!.at, server }, wrongResult };
 }
 
 /** Returns the trace unchanged. Throws unless its events are numbered consecutively from 1. */

@@ -21,6 +21,13 @@ describe('the page of a run', () => {
     expect(page).toContain(`<h1 class="broken">${violation!.law} is violated</h1>`);
   });
 
+  it('counts events as replay does, and one fault in the singular', () => {
+    expect(page).toContain(`· ${broken.run.events.toLocaleString('en-US')} events (`);
+    const firstFault = broken.trace.findIndex(({ type }) => type === 'fault');
+    const trace = broken.trace.slice(0, firstFault + 1);
+    expect(toHtml({ ...broken, trace })).toContain('· 1 fault ·');
+  });
+
   it('references no external resources', () => {
     expect(page).not.toMatch(/(?:src|href)="(?!data:,)/u);
     expect(page).not.toMatch(/@import|url\((?!#)|https?:(?!\/\/www\.w3\.org\/)/u);

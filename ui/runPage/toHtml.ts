@@ -54,9 +54,10 @@ function verdictText({ violation }: PageRun): string {
 function header(run: PageRun): string[] {
   const { violation, command, schedule, explanation } = run;
   const kind = violation === undefined ? 'held' : 'broken';
+  const place = run.wrongResult === undefined ? 'by' : 'in a result for';
   const violationHtml = violation && [
     `<p>Invariant: ${escapeXml(violation.sentence)}</p>`,
-    `<p>Violated at ${violation.at} ms by ${escapeXml(violation.server)}: ` +
+    `<p>Violated at ${violation.at} ms ${place} ${escapeXml(violation.server)}: ` +
       `${escapeXml(violation.detail)}</p>`,
   ];
   // Do not show the explanation twice: it may already be the detail of a linearizability violation.
@@ -95,6 +96,10 @@ function copyableCommand(id: string, command: string): string[] {
   ];
 }
 
+function countText(count: number, noun: string): string {
+  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 function runStatisticsText({
   seed,
   lanes,
@@ -102,6 +107,7 @@ function runStatisticsText({
   bands,
   endMs,
   events,
+  deliveredCount,
   digest,
   linearization,
   charts,
@@ -112,12 +118,12 @@ function runStatisticsText({
     undecided: 'linearizability undecided',
   };
   return [
-    `${lanes.length} ${charts ? 'nodes' : 'servers'}`,
+    countText(lanes.length, charts ? 'node' : 'server'),
     `seed ${seed}`,
     `${Math.round(endMs * 1_000) / 1_000} virtual ms`,
-    `${events.length} events`,
-    `${bands.length} faults`,
-    ...(bars.length === 0 ? [] : [`${bars.length} requests`]),
+    `${countText(deliveredCount, 'event')} (${events.length.toLocaleString('en-US')} in the trace)`,
+    countText(bands.length, 'fault'),
+    ...(bars.length === 0 ? [] : [countText(bars.length, 'request')]),
     ...(linearization === undefined || bars.length === 0 ? [] : [verdictTexts[linearization]]),
     `digest ${digest}`,
   ].join(' · ');

@@ -1,12 +1,30 @@
 /** Recorded runs for the tests and the sample images of the run page. */
+import { fromReducer } from '../../actors/applying/fromReducer.js';
+import { linearizability } from '../../properties/laws/clients/linearizability.js';
 import { recordCase } from '../../properties/search/recordCase.js';
-import type { Film } from '../../sim/analysis/runRecording.js';
+import { type Film, film } from '../../sim/analysis/runRecording.js';
 import type { Fault } from '../../sim/faults/fault.js';
+import { runningSum } from '../../sim/linearizability/runningSum.js';
 import type { Schedule } from '../../sim/schedule.js';
 
 /** A run in which a server loses acknowledged entries, so that the next leader lacks one. */
 export function brokenFilm(): Film {
   return recordCase({ schedule: staleDiskSchedule, seed: 1 });
+}
+
+/** A run with guards and one fault, in which the third of ten requests gets the wrong result 99. */
+export function wrongResultFilm(): Film {
+  const stateMachine = fromReducer({
+    initial: 0,
+    apply: (sum, addend: number) => ({
+      state: sum + addend,
+      result: sum === 2 ? 99 : sum + addend,
+    }),
+  });
+  const windows = [{ at: 20, dur: 20, fault: { kind: 'pause', server: 2 } }] as const;
+  const schedule = { ...staleDiskSchedule, forMs: 1_500, windows };
+  const laws = linearizability(runningSum);
+  return film({ schedule, seed: 1, stateMachine, model: runningSum, laws, guards: true });
 }
 
 /** A run of about 10,000 events with many faults and no violation, optionally cut at `until`. */

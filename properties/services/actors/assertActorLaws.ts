@@ -261,7 +261,9 @@ export function assertActorLaws<Ms extends MachinesByName>(
 ): ActorSearchResult {
   const result = searchActors(search);
   if (result.found === undefined) return result;
-  const recording = runCase(search, result.found.case, filmGroups);
+  const recording = runCase(search, result.found.case, (options) =>
+    filmGroups({ ...options, guards: true }),
+  );
   throw brokenLaw(result.found, recording, search.reportDirectory, () => ({ isSum: false }));
 }
 

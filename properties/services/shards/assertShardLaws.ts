@@ -138,6 +138,7 @@ export function assertShardLaws<C, R, Q = never, A = never>(
   const simulation = simulationOf(search as AnySearch, result.found.case);
   const recording = filmGroups({
     ...simulation,
+    guards: true,
     workload: (context) => (workload = simulation.workload!(context) as MachineWorkload),
     linearize: () => workload.linearize(),
   });

@@ -16,10 +16,11 @@ export class RunModel {
     );
   }
 
-  /** The event index of the step that caused the violation; undefined if there is no violation. */
+  /** The index of the step or result that violates an invariant; undefined if there is none. */
   get violationIndex(): number | undefined {
-    const { violation, lanes } = this.run;
+    const { violation, wrongResult, lanes } = this.run;
     if (violation === undefined) return undefined;
+    if (wrongResult !== undefined) return wrongResult;
     const last = this.indexAt(violation.at);
     const lane = lanes.findIndex(({ id }) => id === violation.server);
     return this.lastStep(lane, last) ?? last;
@@ -56,12 +57,13 @@ export class RunModel {
     return lane < 0 ? title : `${this.run.lanes[lane]!.id}: ${title}`;
   }
 
-  /** Returns the events whose descriptions contain all words of the query. */
+  /** Returns the events whose descriptions, guards or changes contain all words of the query. */
   find(query: string): number[] {
     const words = query.toLowerCase().split(/\s+/u).filter(Boolean);
     if (words.length === 0) return [];
-    return this.#indexesWhere(({ summary, type, state }, index) => {
-      const text = [this.titleOf(index), summary, type, state].join(' ').toLowerCase();
+    return this.#indexesWhere(({ summary, type, state, message, guards, changes }, index) => {
+      const details = [message, guards?.map(({ guard }) => guard), changes].flat(3);
+      const text = [this.titleOf(index), summary, type, state, ...details].join(' ').toLowerCase();
       return words.every((word) => text.includes(word));
     });
   }
