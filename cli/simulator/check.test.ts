@@ -47,6 +47,22 @@ const validRead = { client: 1, input: get, output: 'a', called: 2, returned: 3, 
 const pending = { client: 2, input: put, called: 2, outcome: 'unknown' };
 
 describe('raftchart check', () => {
+  it.each<[string, CheckOptions['model'], object]>([
+    ['input.value', 'register', { input: { type: 'write', value: 2 ** 53 } }],
+    ['output', 'sum', { input: { type: 'read' }, output: -(2 ** 53) }],
+    ['returned', 'kv', { returned: 1.8e18 }],
+    [
+      'output[0][1]',
+      'transactions',
+      { input: { steps: [{ type: 'read', key: 'x' }] }, output: [[2 ** 53 - 1, 2 ** 60]] },
+    ],
+  ])('refuses an integer that JSON would round in %s', async (field, model, fields) => {
+    expect(await runCheck(fileOf({ ...first, ...fields }), { model })).toEqual([
+      2,
+      expect.stringContaining(`line 1: ${field} is beyond ±(2^53 - 1)`),
+    ]);
+  });
+
   it('exits with 0 for a linearizable history', async () => {
     expect(await runCheck(fileOf(first, pending, validRead), kv)).toBe(0);
     expect(printed).toEqual(['linearizable: 3 operations, 1 of them unknown']);

@@ -20,6 +20,7 @@ type HistoryLine = Operation<{ readonly type: string }>;
 export function parseHistory(text: string, model: HistoryModel, source: string): Operation[] {
   const isTransactional = model === 'transactions';
   const validateLine = (line: unknown) =>
+    validateIntegers(line) ??
     validateTimes(line as HistoryLine) ??
     (isTransactional
       ? validateStepResults(line as Transaction)
@@ -55,6 +56,21 @@ const resultTypes: Readonly<Record<HistoryModel, Readonly<Record<string, string>
 
 function resultTypeOf({ input: { type } }: HistoryLine, model: HistoryModel): string | undefined {
   return Object.hasOwn(resultTypes[model], type) ? resultTypes[model][type] : undefined;
+}
+
+/** Refuses a number that parsing may have rounded, because different numbers would seem equal. */
+function validateIntegers(value: unknown): ValidationError | undefined {
+  if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+    const remedy = 'write such a value as a string, and count times from the start of the history';
+    return { path: [], message: `is beyond ±(2^53 - 1), where JSON rounds integers; ${remedy}` };
+  }
+  if (typeof value !== 'object' || value === null) return undefined;
+  for (const [name, member] of Object.entries(value)) {
+    const error = validateIntegers(member);
+    if (error !== undefined)
+      return { ...error, path: [Array.isArray(value) ? Number(name) : name, ...error.path] };
+  }
+  return undefined;
 }
 
 function validateTimes({ called, returned, outcome }: HistoryLine): ValidationError | undefined {
