@@ -41,30 +41,22 @@ it('MapReduce exits with a notice, although its app holds a timer', async () => 
   });
   const run = (line: string) =>
     outputOf(project.runLine(`"${process.execPath}" "${mainPath}" mapreduce ${line}`, {}));
-  expect(await run('map --app ./app.mjs --force-exit < in.txt 2> errors.txt')).toBe('a\t1\n');
+  expect(await run('map --app ./app.mjs < in.txt 2> errors.txt')).toBe('a\t1\n');
   expect(await outputOf(project.runLine('cat errors.txt', {}))).toMatch(notice);
   expect(await run('run --app ./app.mjs --workers 1 --out out in.txt && cat out/*')).toMatch(
     /^a\s2$/mu,
   );
 });
 
-it.each([
-  { flag: '', delayMs: 5_000, errors: /^raftchart: the output is complete.* --force-exit\n$/u },
-  { flag: '--force-exit', delayMs: 200, errors: /^$/u },
-])(
-  'a filter with the flags $flag waits for a write after $delayMs ms',
-  async ({ flag, delayMs, errors }) => {
-    const project = projectWith({
-      'app.mjs': `import { writeFileSync } from 'node:fs';
-      const map = () => (setTimeout(() => writeFileSync('side.txt', 'kept'), ${delayMs}), []);
+it('a filter waits for a write that follows its output closely', async () => {
+  const project = projectWith({
+    'app.mjs': `import { writeFileSync } from 'node:fs';
+      const map = () => (setTimeout(() => writeFileSync('side.txt', 'kept'), 200), []);
       export default () => ({ map, reduce: () => '' });`,
-    });
-    const map = `"${process.execPath}" "${mainPath}" mapreduce map --app ./app.mjs ${flag}`;
-    const run = (line: string) => outputOf(project.runLine(line, {}));
-    expect(await run(`echo tea | ${map} 2> errors.txt && cat side.txt`)).toBe('kept');
-    expect(await run('cat errors.txt')).toMatch(errors);
-  },
-);
+  });
+  const map = `"${process.execPath}" "${mainPath}" mapreduce map --app ./app.mjs`;
+  expect(await outputOf(project.runLine(`echo tea | ${map} && cat side.txt`, {}))).toBe('kept');
+});
 
 it.skipIf(process.platform === 'win32').each([
   ['a file that takes all of it', 'HELP > out', 0, /^$/u],

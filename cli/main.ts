@@ -17,9 +17,6 @@ const drainMs = 3_000;
 const forcedExitNotice =
   'raftchart: exiting, although your module still has a timer or a connection; ' +
   'writes that it has not awaited may be lost\n';
-const waitingNotice =
-  'raftchart: the output is complete, but your module still has a timer or a connection; ' +
-  'to exit without waiting for it, pass --force-exit';
 
 /**
  * Exits after a command, because a user's module may have started timers or sockets. A command with
@@ -38,20 +35,13 @@ async function exitAfter(
   setTimeout(exit, flags === undefined ? drainMs : timeLeftForHandlersMs(flags.drainMs)).unref();
 }
 
-/** Lets a user's module finish its work after a command, and explains a long wait. */
-async function waitAfter(command: Promise<void>): Promise<void> {
-  await command.catch(reportError);
-  if (!process.exitCode) setTimeout(() => console.error(waitingNotice), drainMs).unref();
-}
-
 /** The commands that load a user's module into this process. */
 const exitingActions: Partial<Actions> = {
   // These run no activity, map or reduce in this process, so the exit cuts none short.
   checkActors: (file, options) => exitAfter(actions.checkActors(file, options)),
   runJob: (files, options) => exitAfter(actions.runJob(files, options)),
-  // A filter runs the app's functions here, and they may have deferred a write.
-  runFilter: (type, options) =>
-    (options.forceExit ? exitAfter : waitAfter)(actions.runFilter(type, options)),
+  // A filter has awaited every call of the app.
+  runFilter: (type, options) => exitAfter(actions.runFilter(type, options)),
   // These have waited for their activities, and one that they have given up must not continue.
   runWorker: (file, flags) => exitAfter(actions.runWorker(file, flags), flags),
   serve: (options) =>

@@ -66,6 +66,8 @@ const groupsHelp =
   `number of Raft groups that share the data, up to ${hostedGroupsMax}, ` +
   'each on ports 10 above the previous';
 
+const adminHelp = 'address for commands such as status, member and backup';
+
 /** The default of `--connect` and `--redis`: the first server of `raftchart start`. */
 const defaultAddress = '127.0.0.1:7001';
 const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
@@ -115,7 +117,7 @@ export function program(version: string, actions: Actions): Command {
   raftchart.commandsGroup('Simulate faults:');
   addSimulatorCommands(raftchart, actions);
   raftchart.commandsGroup('Process files:');
-  addMapReduce(raftchart, actions);
+  addMapReduce(raftchart, actions, addJobsServe);
   // The subcommands have inherited the first help command, and list it without this heading.
   raftchart.commandsGroup('Help:').helpCommand('help [command]', 'show the help of a command');
   return useEnvironment(raftchart);
@@ -211,12 +213,6 @@ const joinOption = () =>
 function addServe(raftchart: Command, actions: Actions): void {
   const description = 'run one server of the store or, with --machines, of replicated actors';
   const serve = addServerCommand(raftchart, 'serve', description)
-    .option(
-      '--servers <list>',
-      'all servers: s1=host:port,s2=...; default: as stored in the data folder, which ' +
-        'takes precedence once the members have changed',
-      serversValue,
-    )
     .addOption(
       optionWithDefault(
         '--redis <address>',
@@ -224,6 +220,41 @@ function addServe(raftchart: Command, actions: Actions): void {
         listenAddressValue,
         defaultAddress,
       ),
+    )
+    .addOption(redisClusterOption())
+    .option(
+      '--redis-without-password',
+      'accept Redis clients from other machines without a password: they have full control',
+    )
+    .addOption(clientMemoryOption())
+    .addOption(
+      new Option(
+        '--machines <module>',
+        'host the machines of this module instead of keys',
+      ).conflicts('redisCluster'),
+    )
+    .option('--web <address>', 'with --machines: address for the web handler', listenAddressValue)
+    .addOption(new Option('--supervised').hideHelp())
+    .addHelpText('after', `\n${environmentHelp}`);
+  addAdminPortOptions(serve, `with --machines: ${adminHelp}; default: ${defaultAddress}`);
+  addServerOptions(addRedisProtection(serve), actions.serve);
+}
+
+function addJobsServe(mapReduce: Command, actions: Actions): void {
+  const description = 'run one server of a cluster that coordinates jobs';
+  const serve = addServerCommand(mapReduce, 'serve', description);
+  addAdminPortOptions(serve, `${adminHelp}; default: off`);
+  addServerOptions(serve, actions.serveJobs);
+}
+
+/** Adds the options that every server has, whatever it hosts, and the action. */
+function addServerOptions(serve: Command, run: Actions['serve']): void {
+  serve
+    .option(
+      '--servers <list>',
+      'all servers: s1=host:port,s2=...; default: as stored in the data folder, which ' +
+        'takes precedence once the members have changed',
+      serversValue,
     )
     .option(
       '--announce <host[:port]>',
@@ -235,18 +266,12 @@ function addServe(raftchart: Command, actions: Actions): void {
       'address to listen on for other servers; default: its address in --servers',
       listenAddressValue,
     )
-    .addOption(redisClusterOption())
     .addOption(passwordOption('password of every port that has no credential of its own'))
     .option(
       '--previous-secret <secret>',
       'earlier password or client token, which the Raft port accepts while you replace it',
     )
-    .option(
-      '--redis-without-password',
-      'accept Redis clients from other machines without a password: they have full control',
-    )
     .addOption(maxMemoryOption())
-    .addOption(clientMemoryOption())
     .option(
       '--drain-ms <ms>',
       'when stopping, wait up to this long for clients and activities; 0 to 600000',
@@ -262,21 +287,11 @@ function addServe(raftchart: Command, actions: Actions): void {
       electionTimeoutMsValue,
     )
     .addOption(httpOption('default: off'))
-    .addOption(
-      new Option(
-        '--machines <module>',
-        'host the machines of this module instead of keys',
-      ).conflicts('redisCluster'),
-    )
-    .option('--web <address>', 'with --machines: address for the web handler', listenAddressValue)
     .addOption(logFormatOption('format of the log; plain omits time and level; default: text'))
-    .addOption(logLevelOption())
-    .addOption(new Option('--supervised').hideHelp())
-    .addHelpText('after', `\n${environmentHelp}`);
-  addAdminPortOptions(serve, defaultAddress);
+    .addOption(logLevelOption());
   addLiveViewOptions(serve);
   serve.options.find((option) => option.name() === 'id')!.makeOptionMandatory(false);
-  addServerProtection(addRedisProtection(addFirstStartOptions(serve))).action(
+  addServerProtection(addFirstStartOptions(serve)).action(
     (options: ServeOptions, command: Command) => {
       const { id, waitForInit } = options;
       if (id !== undefined) assertListedInServers({ ...options, id }, command);
@@ -284,7 +299,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       if (options.web && !options.machines) command.error('error: --web needs --machines');
       assertFirstStartOptions(options, command);
       assertServerTls(options, command);
-      return actions.serve(options);
+      return run(options);
     },
   );
 }

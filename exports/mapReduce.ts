@@ -1,9 +1,11 @@
-/** `raftchart/mapreduce`: the types for MapReduce apps, and jobs as replicated statecharts. */
+/** `raftchart/mapreduce`: the types for MapReduce apps, and the machines that coordinate jobs. */
 export {
-  type ContentsApp,
+  type AppOptions,
+  type ArrayReduce,
+  type ContentsMap,
   type Emit,
   type Json,
-  type LinesApp,
+  type LinesMap,
   linesOf,
   type MakeApp,
   type MapAnswer,
@@ -11,13 +13,9 @@ export {
   type Output,
   type Pairs,
   type Parameters,
+  type StreamReduce,
 } from '../services/mapReduce/job/app.js';
-export {
-  type Assignment,
-  type Perform,
-  RecordFailure,
-} from '../services/mapReduce/job/assignment.js';
-export { type Job, job } from '../services/mapReduce/job/job.js';
+export type { Job } from '../services/mapReduce/job/job.js';
 export type {
   Attempt,
   JobContext,
@@ -25,20 +23,11 @@ export type {
   Skipped,
   TaskRecord,
 } from '../services/mapReduce/job/jobContext.js';
-export {
-  type ByteRange,
-  type InputFile,
-  type JobPlan,
-  planDefaults,
-  planLimits,
+export type {
+  ByteRange,
+  InputFile,
+  InputPart,
+  JobPlan,
 } from '../services/mapReduce/job/jobPlan.js';
-export {
-  type JobProgress,
-  jobProgress,
-  type LeftOut,
-  leftOut,
-  type StageProgress,
-} from '../services/mapReduce/job/jobProgress.js';
-export { type BoardContext, type BoardEvent, board } from '../services/mapReduce/job/jobQueue.js';
-export { boardAt, jobAt, mapReduceMachines } from '../services/mapReduce/mapReduceMachines.js';
-export { assignmentOf, type WorkerOptions, workOn } from '../services/mapReduce/worker.js';
+export type { BoardContext, BoardEvent } from '../services/mapReduce/job/jobQueue.js';
+export { mapReduceMachines } from '../services/mapReduce/mapReduceMachines.js';

@@ -12,7 +12,6 @@ import { moveShards, planShards } from '../services/platform/sharding/shards/mov
 import { sharded } from '../services/platform/sharding/shards/sharded.js';
 import * as diagram from './diagram.js';
 import * as kv from './kv.js';
-import * as mapReduce from './mapReduce.js';
 import * as mapReduceNode from './mapReduceNode.js';
 import * as node from './node.js';
 import * as properties from './properties.js';
@@ -52,11 +51,7 @@ const functions: readonly (readonly ((...args: any[]) => unknown)[])[] = [
     properties.playActors,
     properties.schedules,
     testing.createTestCluster,
-    mapReduce.workOn,
-    mapReduceNode.connectTo,
     mapReduceNode.runMapReduce,
-    mapReduceNode.runWorker,
-    mapReduceNode.runWorkers,
     mapReduceNode.startMapReduce,
   ],
   [

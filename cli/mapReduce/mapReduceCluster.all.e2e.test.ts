@@ -62,7 +62,7 @@ async function waitForState(name: string, state: string, pattern = /./u): Promis
 /** Kills the most recently elected server and returns its id. */
 async function killLeader(): Promise<string> {
   const terms = ['s1', 's2', 's3'].map((id): [string, number] => {
-    const matches = [...running.get(id)!.stdout.matchAll(/leads in term (\d+)/gu)];
+    const matches = [...running.get(id)!.stdout.matchAll(/: leader in term (\d+)/gu)];
     return [id, Math.max(0, ...matches.map(([, term]) => Number(term)))];
   });
   const [leader] = terms.reduce((a, b) => (b[1] > a[1] ? b : a));

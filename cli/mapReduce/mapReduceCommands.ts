@@ -2,24 +2,12 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Parameters } from '../../services/mapReduce/job/app.js';
 import type { Actions } from '../actions.js';
-import {
-  addClientProtection,
-  addServerProtection,
-  assertClientTls,
-  assertServerTls,
-} from '../cluster/config/securityOptions.js';
-import {
-  addBootstrapOption,
-  addServerCommand,
-  assertListedInServers,
-  requireServersOption,
-} from '../cluster/config/serverOptions.js';
+import { addClientProtection, assertClientTls } from '../cluster/config/securityOptions.js';
 import {
   addressesValue,
   bufferSizeValue,
   countValue,
   encodingValue,
-  listenAddressValue,
   separatorValue,
   serverIdValue,
   timeoutMsValue,
@@ -28,14 +16,18 @@ import {
 import type {
   JobClusterOptions,
   MapReduceRunOptions,
-  MapReduceServeOptions,
   MapReduceWorkerOptions,
   StreamOptions,
 } from './mapReduceOptions.js';
 
 const defaultMemoryBytes = 64 * 1024 * 1024;
 
-export function addMapReduce(raftchart: Command, actions: Actions): void {
+/** `addServe` adds the subcommand `serve`, whose options are those of any server. */
+export function addMapReduce(
+  raftchart: Command,
+  actions: Actions,
+  addServe: (parent: Command, actions: Actions) => void,
+): void {
   const mapReduce = raftchart
     .command('mapreduce')
     .description('run a map and a reduce over files, on many workers');
@@ -58,7 +50,7 @@ export function addMapReduce(raftchart: Command, actions: Actions): void {
       mapReduce
         .command(type)
         .description(`run an app as a filter for Hadoop Streaming: ${summary}`),
-    ).option('--force-exit', 'exit 3 s after the last output, even if the app is still active');
+    );
     const addTextOption = type === 'reduce' ? addSeparatorOption : addEncodingOption;
     addTextOption(filterCommand).action((options: StreamOptions) =>
       actions.runFilter(type, options),
@@ -75,7 +67,7 @@ function addRun(mapReduce: Command, actions: Actions): void {
     .option('--out <folder>', 'folder for the outputs: mr-out-0, mr-out-1, ...', '.')
     .option(
       '--split-bytes <number>',
-      'split larger files into map tasks of this size; default: 16 MiB',
+      'size of a map task, if the app reads lines or chunks; default: 16 MiB',
       bufferSizeValue,
     )
     .option(
@@ -107,22 +99,6 @@ function addWorker(mapReduce: Command, actions: Actions): void {
     .action((options: MapReduceWorkerOptions) => actions.runWorkers(options));
 }
 
-function addServe(mapReduce: Command, actions: Actions): void {
-  const description = 'run one server of a cluster that coordinates jobs';
-  const serve = requireServersOption(addServerCommand(mapReduce, 'serve', description)).option(
-    '--listen <address>',
-    'address to listen on, if different from the one in --servers',
-    listenAddressValue,
-  );
-  addServerProtection(addBootstrapOption(serve)).action(
-    (options: MapReduceServeOptions, command: Command) => {
-      assertListedInServers(options, command);
-      assertServerTls(options, command);
-      return actions.serveJobs(options);
-    },
-  );
-}
-
 function addClusterOptions(command: Command): Command {
   return addConnectionOptions(
     command.requiredOption('--cluster <addresses>', 'servers of the cluster', addressesValue),
@@ -130,7 +106,11 @@ function addClusterOptions(command: Command): Command {
 }
 
 function addConnectionOptions(command: Command): Command {
-  command.option('--cluster-name <name>', 'name of the cluster', serverIdValue, 'main');
+  command
+    .option('--cluster-name <name>', 'name of the cluster', serverIdValue, 'main')
+    .addOption(
+      new Option('--password <password>', 'password of the servers').env('RAFTCHART_PASSWORD'),
+    );
   return addClientProtection(command).hook('preAction', () =>
     assertClientTls(command.opts(), command),
   );

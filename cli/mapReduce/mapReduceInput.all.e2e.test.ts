@@ -1,5 +1,5 @@
 /** Tests input in other encodings, compressed, in folders, piped, and in many small files. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -29,6 +29,11 @@ beforeAll(() => {
     'export const reduce = (_, values) => [...values].length;',
   ];
   writeFileSync(inFolder('lines.js'), app.join('\n'));
+  writeFileSync(
+    inFolder('rows.js'),
+    `export const map = (name, contents) => [[name, contents.trim().split('\\n').length - 1]];
+    export const reduce = (_, counts) => Object.values(counts).join('+');`,
+  );
 });
 afterAll(() => workplace.remove());
 
@@ -50,6 +55,39 @@ describe('a job', () => {
       const expected = { wordCount: ['a 2', 'b 1', 'häuser 1'], sort: ['b a', 'häuser a'] }[app];
       expect(readOutputs(inFolder(out))).toEqual(expected);
     }
+  });
+
+  it('gives `map` whole files by default, and names the files that it skips', async () => {
+    const csv = `id\n${'1\n'.repeat(100)}`;
+    mkdirSync(inFolder('csv'));
+    for (const name of ['a', '_b']) writeFileSync(inFolder(`csv/${name}`), csv);
+    writeFileSync(inFolder('csv/c.gz'), gzipSync(csv));
+    const args = ['--app=rows.js', '--workers=1', '--split-bytes=20', '--out=rows', 'csv'];
+    const run = workplace.run('mapreduce', 'run', ...args);
+    expect(`${await run.ended}${run.stderr}`).toBe('0');
+    expect(readOutputs(inFolder('rows'))).toEqual(['csv/a 100', 'csv/c.gz 100']);
+    expect(run.stdout).toContain('skipped: csv/_b\n');
+  });
+
+  it.each([
+    ['huge.txt', /^raftchart: huge\.txt has more/u],
+    ['huge.gz', /\) failed: huge\.gz has more/u],
+  ])('refuses %s as a whole file, with the remedy', async (name, problem) => {
+    const lines = Buffer.alloc(2 ** 20, 'a\n');
+    const members = Array.from<Buffer>({ length: 257 }).fill(gzipSync(lines));
+    writeFileSync(inFolder(name), name === 'huge.gz' ? Buffer.concat(members) : lines);
+    if (name === 'huge.txt') truncateSync(inFolder(name), 2 ** 28 + 1);
+    const run = workplace.run(
+      'mapreduce',
+      'run',
+      '--app=rows.js',
+      '--workers=1',
+      '--out=none',
+      name,
+    );
+    expect(await run.ended).toBe(1);
+    expect(run.stderr).toMatch(problem);
+    expect(run.stderr).toContain("export reads = 'lines' or 'chunks'");
   });
 
   it('decodes a file with an overlong line only once', async () => {

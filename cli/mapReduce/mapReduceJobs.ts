@@ -2,9 +2,10 @@
 import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.js';
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
 import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCancelJob.js';
+import { connectToJobs } from '../../services/mapReduce/node/nodeConnect.js';
 import type { ActorConnection } from '../../services/replicated/client/followChanges.js';
 import { throwAsCliError } from '../cliError.js';
-import { mapReduceClient } from './mapReduceClient.js';
+import { connectionOptionsOf } from './mapReduceClient.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';
 import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
@@ -24,7 +25,7 @@ async function withCluster(
   options: JobClusterOptions,
   use: (connection: ActorConnection) => Promise<void>,
 ): Promise<void> {
-  const connection = mapReduceClient(options);
+  const connection = await connectToJobs(connectionOptionsOf(options)).catch(throwAsCliError);
   try {
     await use(connection).catch(throwAsCliError);
   } finally {

@@ -2,12 +2,12 @@
 import type { Address } from '../../actors/transport/address.js';
 import type { Parameters } from '../../services/mapReduce/job/app.js';
 import type { ProtectionOptions } from '../cluster/config/securityOptions.js';
-import type { InitOptions } from '../cluster/serve/init.js';
 
 /** A running cluster's addresses and the client's credentials. */
 export interface JobClusterOptions extends Omit<ProtectionOptions, 'tlsClientCa'> {
   readonly cluster: readonly Address[];
   readonly clusterName: string;
+  readonly password?: string;
 }
 
 export interface MapReduceRunOptions extends Omit<JobClusterOptions, 'cluster'> {
@@ -33,12 +33,6 @@ export interface MapReduceWorkerOptions extends JobClusterOptions {
   readonly memoryBytes: number;
 }
 
-export interface MapReduceServeOptions extends InitOptions, ProtectionOptions {
-  readonly bootstrap?: boolean;
-  /** The address to listen on, if it differs from this server's entry in `servers`. */
-  readonly listen?: Address;
-}
-
 export interface StreamOptions {
   readonly app: string;
   readonly set: Parameters;
@@ -46,6 +40,4 @@ export interface StreamOptions {
   readonly encoding?: string;
   /** The text that a reducer prints between a key and its value. */
   readonly separator?: string;
-  /** Whether to exit after the last output, even if the app holds a timer or a connection. */
-  readonly forceExit?: boolean;
 }

@@ -19,6 +19,7 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 /** If no task has started after this many ms, the display suggests starting workers. */
 const noWorkerHintMs = 5_000;
+const skippedFilesShownMax = 20;
 
 function sizeText(bytes: number): string {
   if (bytes < kibibyte) return `${Math.round(bytes)} bytes`;
@@ -34,6 +35,17 @@ function rateText(bytes: number, seconds: number): string {
 /** Describes skipped input in one line. Line breaks in the reason are removed. */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
+}
+
+/** Names the entries of input folders that a job does not read. */
+export function skippedFileLines(names: readonly string[]): string[] {
+  if (names.length === 0) return [];
+  const moreCount = names.length - skippedFilesShownMax;
+  return [
+    ...names.slice(0, skippedFilesShownMax).map((name) => `skipped: ${oneLine(name)}`),
+    ...(moreCount > 0 ? [`skipped: ${moreCount} more`] : []),
+    'to read a file or folder whose name starts with . or _, give it as an argument',
+  ];
 }
 
 export function jobProgressLines(progress: JobProgress): string[] {

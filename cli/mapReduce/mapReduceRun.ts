@@ -25,6 +25,7 @@ import {
   noWorkerLine,
   type ProgressDisplay,
   progressDisplay,
+  skippedFileLines,
   skippedLine,
 } from './mapReduceProgress.js';
 
@@ -41,6 +42,7 @@ export async function mapReduceRun(
   try {
     const { signal } = stopSignals;
     const run = await startMapReduce({ ...jobOptionsOf(files, options, display), signal });
+    for (const line of skippedFileLines(run.skippedFiles)) display.printLine(line);
     await waitForJob(run, options, display, signal);
   } catch (error) {
     if (error === stopSignals.signal.reason) throwAsCliError(new JobCancelled());

@@ -38,7 +38,7 @@ beforeAll(async () => {
   write('wrong', 'open barley\n');
   const [port] = await freePorts(1);
   address = `127.0.0.1:${port}`;
-  const serverArgs = ['--id=s1', `--servers=s1=${address}`, '--data=s1', '--found'];
+  const serverArgs = ['--id=s1', `--servers=s1=${address}`, '--data=s1', '--bootstrap'];
   const tls = certificateArgs('s1', { uris: ['raftchart://main/s1'] });
   const server = workplace.run(
     'mapreduce',
@@ -47,7 +47,7 @@ beforeAll(async () => {
     ...tls,
     '--client-token-file=token',
   );
-  await server.printed(/leads in term/u);
+  await server.printed(/up; Ctrl-C/u);
 });
 afterAll(() => workplace.remove());
 

@@ -9,7 +9,6 @@ import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { errorMessageOf, RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../actors/time/retry.js';
-import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
 import {
   type Assignment,
@@ -37,20 +36,11 @@ export interface WorkerOptions {
 /** The longest time that an idle worker waits for a task before it asks again, in ms. */
 const taskWaitMs = 5_000;
 
-const knownWorkerOptions: KnownOptions<WorkerOptions> = {
-  job: true,
-  worker: true,
-  perform: true,
-  signal: true,
-  clock: true,
-};
-
 /**
  * Runs tasks until the job ends. Returns the job's final snapshot, or undefined if aborted. Rejects
- * with the reason `ended` if the job has ended so long ago that it was removed.
+ * with the reason `ended` or `missing` if the job does not exist. A worker never creates a job.
  */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
-  assertKnownOptions('workOn', options, knownWorkerOptions);
   for (;;) {
     const snapshot = await workOnce(options);
     if (snapshot === undefined || snapshot.status !== 'active') return snapshot;
@@ -109,12 +99,13 @@ async function sendWithRetry(
   const isAborted = (): boolean => signal?.aborted === true;
   while (!isAborted()) {
     try {
-      // No transition takes a superseded report, or a request that precedes the submission.
-      return (await job.execute(event, { signal, rejectUnhandled: false })).snapshot;
+      // No transition takes a superseded report.
+      return (await job.execute(event, { signal, create: false, rejectUnhandled: false })).snapshot;
     } catch (error) {
       if (isAborted()) break;
       if (!(error instanceof RaftError)) throw error;
       if (error.code === 'RAFT_STOPPED' || error.code === 'RAFT_VERSION') throw error;
+      if (error.reason === 'missing') throw error;
     }
     // The job may have ended, in which case it accepts no events.
     const current = await job.read({ signal }).catch((error: unknown) => {

@@ -206,7 +206,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
   'raftchart/mapreduce': {
     runsIn: 'anywhere',
     guide: '2-guides/mapreduce.md',
-    topics: [topic('MapReduceApp', '', 'ContentsApp LinesApp')],
+    topics: [topic('MapReduceApp', '', 'ContentsMap LinesMap ArrayReduce StreamReduce AppOptions')],
   },
   'raftchart/mapreduce/node': {
     runsIn: 'Node',

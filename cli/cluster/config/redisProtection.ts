@@ -14,7 +14,7 @@ import { type ProtectionOptions, tlsPathsOf } from './securityOptions.js';
 interface CommandOptions extends RedisProtectionOptions, ProtectionOptions, LiveViewFlags {
   readonly http?: object;
   readonly redis?: { readonly host: string };
-  readonly machines?: string;
+  readonly machines?: unknown;
   readonly password?: string;
   readonly redisWithoutPassword?: boolean;
 }
@@ -38,7 +38,7 @@ export function loadRedisProtection(
     const tokens = { token: options.httpToken, adminToken: options.httpAdminToken };
     assertNoOpenPort(
       { ...protection, tls: tlsPathsOf(options), clientToken: options.clientTokenFile },
-      { commandPort: `${kind} port`, liveView: options.http && tokens },
+      { commandPort: options.redis && `${kind} port`, liveView: options.http && tokens },
     );
   } catch (error) {
     const flag = `--${kind.toLowerCase()}-without-password`;

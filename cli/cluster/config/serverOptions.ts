@@ -55,13 +55,9 @@ export function assertListedInServers(
  * The store serves those on its Redis port, so each option sets its `--redis` counterpart. Call it
  * before adding a hook that reads those.
  */
-export function addAdminPortOptions(serve: Command, defaultAddress: string): void {
+export function addAdminPortOptions(serve: Command, addressHelp: string): void {
   const options = [
-    new Option(
-      '--admin <address>',
-      'with --machines: address for commands such as status, member and backup; ' +
-        `default: ${defaultAddress}`,
-    ).argParser(listenAddressValue),
+    new Option('--admin <address>', addressHelp).argParser(listenAddressValue),
     new Option(
       '--admin-without-password',
       'accept those commands from other machines without a password: they have full control',

@@ -23,6 +23,7 @@ import type {
 } from '../../../services/platform/operations/monitoring/logger.js';
 import { sourceOf } from '../../../services/platform/operations/monitoring/source.js';
 import { firstGroup } from '../../../services/platform/sharding/admin/groupName.js';
+import type { Replicated } from '../../../services/replicated/replicate.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import type { AnnouncedAddress } from '../../optionValues.js';
 import { groupAddress, groupAddresses } from '../client/groupPorts.js';
@@ -71,7 +72,8 @@ export interface ResolvedServeOptions
   readonly servers?: InitOptions['servers'];
   /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
-  readonly redis: Address;
+  /** The address of the Redis or admin port. A server of machines needs none. */
+  readonly redis?: Address;
   /** The Redis address advertised to cluster clients and the CLI. Default port: as in `redis`. */
   readonly announce?: AnnouncedAddress;
   /** Whether to accept Redis clients from other machines without a password. */
@@ -95,8 +97,8 @@ export interface ResolvedServeOptions
   readonly http?: Address;
   /** Whether to wait while the data folder is empty. */
   readonly waitForInit?: boolean;
-  /** The module whose machines the server hosts instead of keys. */
-  readonly machines?: string;
+  /** The machines that the server hosts instead of keys: a user's module, or built-in ones. */
+  readonly machines?: string | Replicated<any>;
   /** The address for the web handler of those machines. Default: none. */
   readonly web?: Address;
   /** Messages about the environment, to be logged at the start. */
@@ -279,16 +281,18 @@ async function serverFactory(
 ): Promise<(id: ServerId, groups: readonly KvGroupOptions[]) => KvServer> {
   const { cluster, servers = {}, listen, data, redis, drainMs } = options;
   const createServer =
-    app?.createServer ?? (await import('../../../services/kv/service/nodeKvServer.js')).kvServer;
+    app?.serverFactory({ hasAdminPort: redis !== undefined }) ??
+    (await import('../../../services/kv/service/nodeKvServer.js')).kvServer;
   const tls = tlsPathsOf(options);
+  const redisPort = redis?.port ?? 0;
   const serverOptions = {
     cluster,
     servers,
     listen: listen === undefined ? undefined : addressText(listen),
     folder: data,
-    redisHost: redis.host,
-    redisPort: redis.port,
-    announce: options.announce && addressText({ port: redis.port, ...options.announce }),
+    redisHost: redis?.host,
+    redisPort,
+    announce: options.announce && addressText({ port: redisPort, ...options.announce }),
     ...loadRedisProtection(options),
     isForClusters: options.redisCluster,
     tls: tls === undefined ? undefined : tlsFiles(tls),
@@ -369,7 +373,9 @@ async function runUntilStopped(
   sourceOf(server).onLog!((record) => supervisor.report({ type: 'log', record }));
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
   // A stop request during startup makes `start()` fail. That failure is expected, so it is ignored.
-  await start().catch((error) => isStopping || throwAsCliError(error));
+  await start()
+    .then(() => processContext.app?.markFolder(options.data))
+    .catch((error) => isStopping || throwAsCliError(error));
   // This comes after the start, because the objects of a snapshot really are long-lived.
   if (options.machines !== undefined) disablePretenuring();
   const stopReporting = reportStatusChanges(server, supervisor, options.supervised === true);

@@ -45,8 +45,8 @@ export interface LogFlags {
 
 type ServeLogOptions = LogFlags & {
   readonly cluster: string;
-  readonly redis: Address;
-  readonly machines?: string;
+  readonly redis?: Address;
+  readonly machines?: unknown;
 };
 
 /**
@@ -60,12 +60,12 @@ export function terminalSupervisor(
 ): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
   const kind = options.machines === undefined ? 'Redis' : 'admin';
-  const clientsText = `${kind} clients on ${addressText(redis)}`;
+  const clientsText = redis === undefined ? '' : ` (${kind} clients on ${addressText(redis)})`;
   const states = new StateChangeTracker();
   const loggerOptions: Parameters<typeof nodeLogger>[0] = {
     format,
     sourceOf({ server, group, isProcessWide }) {
-      const name = `server ${server} of cluster ${cluster} (${clientsText})`;
+      const name = `server ${server} of cluster ${cluster}${clientsText}`;
       return (states.hasSeveralGroups || group !== cluster) && !isProcessWide
         ? `${name}: ${group}`
         : name;

@@ -12,6 +12,7 @@ export const grep: MakeApp<string> = ({ pattern, ...unknownParameters }) => {
     map(name, lines, emit) {
       for (const line of lines) if (regex.test(line)) emit(name, line);
     },
+    streamsValues: true,
     reduce: (_, lines) => lines,
   };
 };

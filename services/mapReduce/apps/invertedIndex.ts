@@ -14,6 +14,7 @@ interface Posting {
 }
 
 export const invertedIndex: MapReduceApp<Posting> = {
+  reads: 'chunks',
   map(name, contents, emit) {
     const occurrences = new Map<string, { count: number; at: number }>();
     for (const { word: originalWord, at } of findWords(contents)) {
@@ -30,6 +31,7 @@ export const invertedIndex: MapReduceApp<Posting> = {
       emit(word, { name, count, snippet: snippet.replaceAll(/\s+/gu, ' ').trim() });
     }
   },
+  streamsValues: true,
   reduce(_, values) {
     const files = new Map<string, Posting>();
     for (const posting of values) {

@@ -17,6 +17,7 @@ export const sort: MapReduceApp<number> = {
     const first = line === '' ? 0 : Math.min(line.charCodeAt(0), asciiCount - 1);
     return Math.floor((first * parts) / asciiCount);
   },
+  streamsValues: true,
   *reduce(_, values) {
     for (const times of values) for (let index = 0; index < times; index++) yield '';
   },

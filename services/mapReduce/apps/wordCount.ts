@@ -6,13 +6,15 @@ import { WordTable } from './wordTable.js';
 const table = new WordTable();
 
 export const wordCount: MapReduceApp<number> = {
-  // Read the input as one string, because reading it line by line is about 50 % slower.
+  // Reading line by line is about 50 % slower.
+  reads: 'chunks',
   map(_, contents, emit) {
     table.clear();
     table.addAll(contents);
     table.forEach(emit);
   },
   combine: (a, b) => a + b,
+  streamsValues: true,
   reduce(_, values) {
     let sum = 0;
     for (const count of values) sum += count;

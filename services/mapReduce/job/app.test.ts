@@ -8,7 +8,8 @@ describe('an app', () => {
     [undefined, 'function named map'],
     [{ ...validApp, reduce: 1 }, 'function named reduce'],
     [{ ...validApp, combine: 1 }, 'combine is not a function'],
-    [{ ...validApp, reads: 'words' }, "must be 'contents' or 'lines'"],
+    [{ ...validApp, reads: 'words' }, "must be 'contents', 'chunks' or 'lines'"],
+    [{ ...validApp, streamsValues: 'yes' }, 'must be true or false'],
   ])('%o is invalid', (candidate, message) => {
     expect(validateApp(candidate)).toContain(message);
   });

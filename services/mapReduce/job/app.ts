@@ -3,9 +3,13 @@
  *
  * Both must be pure. A task may run more than once, for example after a worker dies, and every
  * attempt must produce the same result.
+ *
+ * By default an app sees what a sequential program would see: `map` gets a whole file, and `reduce`
+ * an array. For more data than fits into memory, the app asks for parts of files (`reads`) and for
+ * a stream of values (`streamsValues`).
  */
 
-/** An intermediate value. Values are serialized as JSON. */
+/** An intermediate value. A value that JSON would alter, such as a `Set`, fails its task. */
 export type Json =
   | string
   | number
@@ -29,13 +33,8 @@ export type Pairs<V extends Json> =
  */
 export type Output = string | number | undefined | Iterable<string | number>;
 
-/** The members of an app other than `map`. */
-interface AppBase<V extends Json> {
-  /**
-   * Called once per key, with all its values. The values are streamed, and a second loop over them
-   * throws. A member of arrays, such as `length`, reads them all into memory if it is used first.
-   */
-  reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
+/** The members of an app other than `map` and `reduce`. */
+export interface AppOptions<V extends Json = any> {
   /** Merges two values of one key within a map task, so that there is less intermediate data. */
   combine?(a: V, b: V): V;
   /** Chooses a key's output file, from 0 to `parts - 1`. Default: a hash of the key. */
@@ -47,15 +46,19 @@ interface AppBase<V extends Json> {
 /** The return value of a map function. */
 export type MapAnswer<V extends Json> = Pairs<V> | void | Promise<Pairs<V> | void>;
 
-/** An app whose map function receives its input split as one string. */
-export interface ContentsApp<V extends Json = any> extends AppBase<V> {
-  readonly reads?: 'contents' | undefined;
-  /** Emits or returns the pairs of one split: a whole file, or a range of its lines. */
+/** A map function that receives its input as one string. */
+export interface ContentsMap<V extends Json = any> {
+  /**
+   * With `contents`, `map` gets a whole file, of up to 256 MiB. With `chunks`, it gets a file of
+   * any size in several calls, each with some complete lines. Default: `contents`.
+   */
+  readonly reads?: 'contents' | 'chunks' | undefined;
+  /** Emits or returns the pairs of a file or a chunk. */
   map(name: string, contents: string, emit: Emit<V>): MapAnswer<V>;
 }
 
-/** An app whose map function streams lines, so that a split need not fit in memory. */
-export interface LinesApp<V extends Json = any> extends AppBase<V> {
+/** A map function that streams lines. A large file is divided among several calls. */
+export interface LinesMap<V extends Json = any> {
   readonly reads: 'lines';
   /**
    * Called once per input split. `lines` yields the split's lines without their terminators. The
@@ -63,6 +66,20 @@ export interface LinesApp<V extends Json = any> extends AppBase<V> {
    * first line.
    */
   map(name: string, lines: Iterable<string>, emit: Emit<V>): MapAnswer<V>;
+}
+
+/** A reduce function that receives an array. */
+export interface ArrayReduce<V extends Json = any> {
+  readonly streamsValues?: false | undefined;
+  /** Called once per key, with all its values: up to 10 million, and 128 MiB of JSON. */
+  reduce(key: string, values: V[]): Output | Promise<Output>;
+}
+
+/** A reduce function whose values need not fit into memory. */
+export interface StreamReduce<V extends Json = any> {
+  readonly streamsValues: true;
+  /** Called once per key, with all its values. A second loop over them throws. */
+  reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
 }
 
 /**
@@ -76,12 +93,14 @@ export interface LinesApp<V extends Json = any> extends AppBase<V> {
  *   map(_, contents, emit) {
  *     for (const word of contents.match(/\w+/gu) ?? []) emit(word, 1);
  *   },
- *   reduce: (_, counts) => [...counts].length,
+ *   reduce: (_, counts) => counts.length,
  * };
  * export default wordCount;
  * ```
  */
-export type MapReduceApp<V extends Json = any> = ContentsApp<V> | LinesApp<V>;
+export type MapReduceApp<V extends Json = any> = (ContentsMap<V> | LinesMap<V>) &
+  (ArrayReduce<V> | StreamReduce<V>) &
+  AppOptions<V>;
 
 /** The named parameters that a job passes to its app. */
 export type Parameters = Readonly<Record<string, string>>;
@@ -91,13 +110,15 @@ export type MakeApp<V extends Json = any> = (parameters: Parameters) => MapReduc
 
 /** Returns a one-line validation error, or undefined if the value is a valid app. */
 export function validateApp(candidate: unknown): string | undefined {
-  const app = candidate as Partial<Record<keyof ContentsApp, unknown>> | null | undefined;
+  const app = candidate as Partial<Record<keyof MapReduceApp, unknown>> | null | undefined;
   for (const name of ['map', 'reduce'] as const) {
     if (typeof app?.[name] !== 'function') return `it does not export a function named ${name}`;
   }
-  if (![undefined, 'contents', 'lines'].includes(app?.reads as string | undefined)) {
-    return "`reads` must be 'contents' or 'lines'";
+  if (![undefined, 'contents', 'chunks', 'lines'].includes(app?.reads as string | undefined)) {
+    return "`reads` must be 'contents', 'chunks' or 'lines'";
   }
+  if (!['undefined', 'boolean'].includes(typeof app?.streamsValues))
+    return '`streamsValues` must be true or false';
   for (const name of ['combine', 'partition', 'compare'] as const) {
     const member = app?.[name];
     if (member !== undefined && typeof member !== 'function') return `${name} is not a function`;

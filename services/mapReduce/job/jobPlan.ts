@@ -36,7 +36,10 @@ export interface JobPlan {
   readonly reduceCount: number;
   /** The absolute path of the output folder. */
   readonly outFolder: string;
-  /** The approximate size of an input split, in bytes. Splits end at line boundaries. */
+  /**
+   * The approximate size of an input split, in bytes. Splits end at line boundaries. Files are
+   * split only for an app that reads lines or chunks.
+   */
   readonly splitBytes: number;
   /** How long an attempt may take before its task is reassigned, in ms of log time. */
   readonly taskTimeoutMs: number;

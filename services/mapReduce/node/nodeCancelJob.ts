@@ -14,16 +14,18 @@ export async function cancelJob(connection: ActorConnection, name: string): Prom
   const plan = (await job.find())?.context.plan;
   if (plan === undefined) throw unknownJobError(name);
   // No transition takes the event while the job is publishing.
-  const state = await job.execute({ type: 'cancel' }, { rejectUnhandled: false }).then(
-    ({ snapshot }) => snapshot.value,
-    // The event is rejected if the job has already ended, so check whether that is the cause.
-    async (error: unknown) => {
-      const current = await job.find();
-      if (current === undefined) throw unknownJobError(name);
-      if (current.status === 'active') throw error;
-      return current.value;
-    },
-  );
+  const state = await job
+    .execute({ type: 'cancel' }, { create: false, rejectUnhandled: false })
+    .then(
+      ({ snapshot }) => snapshot.value,
+      // The event is rejected if the job has already ended, so check whether that is the cause.
+      async (error: unknown) => {
+        const current = await job.find();
+        if (current === undefined) throw unknownJobError(name);
+        if (current.status === 'active') throw error;
+        return current.value;
+      },
+    );
   if (state !== 'cancelled') {
     throw new JobRefused(`job ${name} is ${state}, and can no longer be cancelled`);
   }

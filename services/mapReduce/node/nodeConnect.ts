@@ -1,10 +1,9 @@
 /** Connects submitters and workers to a cluster that coordinates jobs. */
-import { createClient } from '../../../actors/client/createClient.js';
 import { RaftError } from '../../../actors/raftError.js';
-import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { type TlsOptions, tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
+import { connect } from '../../replicated/server/client/nodeConnect.js';
 import { JobRefused } from '../job/jobRefused.js';
 
 /** Connection options: a cluster's addresses and the client's credentials. */
@@ -35,73 +34,26 @@ const knownEntranceOptions: KnownOptions<Entrance> = {
   plainTextBeyondLoopback: true,
 };
 
+const connectTimeoutMs = 5_000;
+
 /**
- * Creates a client that connects on its first request. If no server responds in time, the
- * `RaftError` gives the reason for each server. Throws {@link JobRefused} for invalid options.
- * Requests also reject with `JobRefused` if the cluster runs a different state machine.
+ * Calls `connect`. Rejects with a `RaftError` if no server admits the client, and with {@link
+ * JobRefused} if the options are invalid or the servers host no machines.
  */
-export function connectTo(entrance: Entrance): JobsConnection {
-  assertKnownOptions('connectTo', entrance, knownEntranceOptions);
-  const port = createClientPort(entrance);
-  const client = createClient<any, any, any, any>({ port });
-  const failureReasons = new Map<string, string>();
-  port.notices$.subscribe((notice) => {
-    if (notice.type === 'refused') failureReasons.set(notice.peer, notice.reason);
-  });
-  const withExplanation = <T>(call: Promise<T>): Promise<T> =>
-    call.then(
-      (result) => {
-        failureReasons.clear();
-        return result;
-      },
-      (error: unknown) => {
-        throw explainError(error, failureReasons, entrance);
-      },
-    );
-  return {
-    execute: (command, call) => withExplanation(client.execute(command, call)),
-    query: (query, call) => withExplanation(client.query(query, call)),
-    watch: (query, call) => client.watch(query, call),
-    stop: () => client.stop(),
-  };
-}
-
-function createClientPort({
-  servers,
-  cluster = 'main',
-  token,
-  tls,
-  plainTextBeyondLoopback,
-}: Entrance) {
+export async function connectToJobs(entrance: Entrance): Promise<JobsConnection> {
+  assertKnownOptions('cluster', entrance, knownEntranceOptions);
+  const { servers, cluster = 'main', tls, ...options } = entrance;
   try {
-    return tcpClientPort({
-      servers,
-      cluster,
-      plainTextBeyondLoopback: plainTextBeyondLoopback === true,
-      ...(token === undefined ? {} : { token }),
-      ...(tls === undefined ? {} : { tls: tlsFiles(tls) }),
-    });
+    const timeoutMs = connectTimeoutMs;
+    return await connect(servers, { ...options, cluster, tls: tls && tlsFiles(tls), timeoutMs });
   } catch (cause) {
-    throw new JobRefused((cause as Error).message, { cause });
+    if (cause instanceof RaftError) throw cause;
+    const { message } = cause as Error;
+    if (message.includes('host no machines')) {
+      const remedy = 'use one from "mapreduce serve"';
+      throw new JobRefused(`the cluster at ${servers.join()} runs no jobs: ${remedy}`, { cause });
+    }
+    if (!message.startsWith('cannot connect')) throw new JobRefused(message, { cause });
+    throw new RaftError('RAFT_TIMEOUT', 'notDone', message, { cause });
   }
-}
-
-function explainError(
-  error: unknown,
-  failureReasons: ReadonlyMap<string, string>,
-  { servers }: Entrance,
-): unknown {
-  // A cluster with another state machine, such as the key-value store, sends replies that cannot be
-  // parsed.
-  if (error instanceof SyntaxError) {
-    const message = `the cluster at ${servers.join()} runs no jobs: use one from "mapreduce serve"`;
-    return new JobRefused(message, { cause: error });
-  }
-  if (!(error instanceof RaftError) || error.code !== 'RAFT_TIMEOUT') return error;
-  if (failureReasons.size === 0) return error;
-  const details = [...failureReasons]
-    .map(([server, reason]) => `${server}: ${reason.replace('; trying the next server', '')}`)
-    .join('; ');
-  const message = `cannot reach the cluster: ${details}`;
-  return new RaftError(error.code, error.outcome, message, { cause: error });
 }

@@ -44,7 +44,10 @@ describe('the input of a job', () => {
     const [part, success] = [writeInput('part_0', ''), writeInput('_SUCCESS', '')];
     writeInput('_temporary/0/part_0', '');
     writeInput('day/_SUCCESS', '');
-    const files = await resolveInputFiles([folder, success], { splitBytes });
+    const skipped: string[] = [];
+    const onSkipped = (name: string) => void skipped.push(path.relative(folder, name));
+    const files = await resolveInputFiles([folder, success], { splitBytes, onSkipped });
+    expect(skipped).toEqual(['_SUCCESS', '_temporary', path.join('day', '_SUCCESS')]);
     expect(files.map(({ name }) => name)).toEqual([part, success]);
   });
 

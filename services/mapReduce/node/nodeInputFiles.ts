@@ -38,19 +38,23 @@ const uncombinedFilesMax = 100;
 /** Small files are combined into about this many tasks, or more if there are many processors. */
 const combinedTasksMin = 16;
 
-interface InputOptions extends Pick<JobPlan, 'splitBytes' | 'encoding'> {
+export interface InputControls {
   /** Aborts the reading of standard input or a pipe. */
   readonly signal?: AbortSignal | undefined;
+  /** Called with the path of each entry of an input folder that is not read. */
+  readonly onSkipped?: ((name: string) => void) | undefined;
 }
+
+type InputOptions = InputControls & Pick<JobPlan, 'splitBytes' | 'encoding'>;
 
 /** Lists the input files. `-` is standard input. Throws {@link JobRefused} for unreadable input. */
 export async function resolveInputFiles(
   names: readonly string[],
-  { splitBytes, encoding, signal }: InputOptions,
+  { splitBytes, encoding, ...controls }: InputOptions,
 ): Promise<readonly InputFile[]> {
   const parts: InputPart[] = [];
   for (const argument of names) {
-    for (const [name, file] of await resolveArgument(argument, signal)) {
+    for (const [name, file] of await resolveArgument(argument, controls)) {
       parts.push(await inspectInputFile(name, file, encoding));
     }
   }
@@ -109,7 +113,7 @@ function combinedName({ name }: InputPart, otherFileCount: number): string {
 /** Resolves one argument (a file, a pipe or a folder) to the names and paths of its files. */
 async function resolveArgument(
   name: string,
-  signal: AbortSignal | undefined,
+  { signal, onSkipped = () => {} }: InputControls,
 ): Promise<(readonly [name: string, path: string])[]> {
   if (name === '-') return [[name, await spoolToFile(name, process.stdin, signal)]];
   const stats = statsOf(name);
@@ -118,7 +122,7 @@ async function resolveArgument(
   if (!stats.isDirectory()) {
     throw new JobRefused(`the input ${name} is neither a file nor a folder`);
   }
-  const files = filesIn(name);
+  const files = filesIn(name, onSkipped);
   if (files.length === 0) {
     const note = 'names that start with . or _ are skipped';
     throw new JobRefused(`the input ${name} has no files in it (${note})`);
@@ -127,14 +131,15 @@ async function resolveArgument(
 }
 
 /** Lists a folder's files. Like Hadoop, skips hidden names, `_SUCCESS` and `_temporary`. */
-function filesIn(folder: string): string[] {
+function filesIn(folder: string, onSkipped: (name: string) => void): string[] {
   const entries = readOrReject(folder, () => readdirSync(folder)).sort();
   return entries.flatMap((entry) => {
-    if (/^[._]/u.test(entry)) return [];
     const name = path.join(folder, entry);
-    const stats = statsOf(name);
-    if (stats.isDirectory()) return filesIn(name);
-    return stats.isFile() ? [name] : [];
+    const stats = /^[._]/u.test(entry) ? undefined : statsOf(name);
+    if (stats?.isDirectory() === true) return filesIn(name, onSkipped);
+    if (stats?.isFile() === true) return [name];
+    onSkipped(name);
+    return [];
   });
 }
 

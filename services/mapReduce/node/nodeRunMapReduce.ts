@@ -10,8 +10,8 @@ import { JobRefused } from '../job/jobRefused.js';
 import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { jobAt, mapReduceMachines } from '../mapReduceMachines.js';
 import { watchState } from '../watchState.js';
-import { connectTo, type Entrance, type JobsConnection } from './nodeConnect.js';
-import { assertWorkerCount, runWorkersAt } from './nodeRunWorkers.js';
+import { connectToJobs, type Entrance, type JobsConnection } from './nodeConnect.js';
+import { assertWorkerCount, runWorkers } from './nodeRunWorkers.js';
 import { createJobPlan, type JobRequest, submit } from './nodeSubmit.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
 
@@ -37,7 +37,10 @@ export interface MapReduceResult {
   readonly job: string;
   /** The paths of the output files, in partition order. */
   readonly outputs: readonly string[];
+  /** The input on which `map` has failed, with `isSkipping`. */
   readonly skipped: readonly LeftOut[];
+  /** The entries of input folders that were not read, such as names that start with `.` or `_`. */
+  readonly skippedFiles: readonly string[];
   /** The final task counts and the elapsed time. */
   readonly progress: JobProgress;
 }
@@ -47,6 +50,8 @@ export interface MapReduceRun {
   /** The name of the job. */
   readonly job: string;
   readonly plan: JobPlan;
+  /** As in the result. */
+  readonly skippedFiles: readonly string[];
   /**
    * Settles when the job has ended and this process has cleaned up. May reject with {@link
    * JobFailed}, {@link JobCancelled} or `WorkersFailed`. After a rejection there are no outputs.
@@ -144,14 +149,25 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
   const { cluster, onCleared, signal } = options;
   signal?.throwIfAborted();
   const workers = workerCount(options);
-  const plan = await createJobPlan(options, signal);
+  const skippedFiles: string[] = [];
+  const onSkipped = (name: string): void => void skippedFiles.push(name);
+  const plan = await createJobPlan(options, { signal, onSkipped });
   if (cluster !== undefined) assertSharedInput(plan);
   const isNewFolder = !existsSync(plan.outFolder);
   const isLocal = cluster === undefined;
-  const connection = isLocal ? await createLocalCluster() : connectTo(cluster);
+  const connection = await (isLocal ? createLocalCluster() : connectToJobs(cluster));
   try {
     const job = await submit(connection, plan, { isLocal, onCleared, signal });
-    return new Run({ ...options, workers, plan, job, connection, isLocal, isNewFolder });
+    return new Run({
+      ...options,
+      workers,
+      plan,
+      skippedFiles,
+      job,
+      connection,
+      isLocal,
+      isNewFolder,
+    });
   } catch (error) {
     if (isNewFolder) removeFolderIfEmpty(plan.outFolder);
     await connection.stop();
@@ -194,6 +210,7 @@ function removeFolderIfEmpty(folder: string): void {
 interface RunContext extends MapReduceOptions {
   readonly workers: number;
   readonly plan: JobPlan;
+  readonly skippedFiles: readonly string[];
   readonly job: string;
   readonly connection: JobsConnection;
   /** Whether the coordinator runs in this process. */
@@ -204,6 +221,7 @@ interface RunContext extends MapReduceOptions {
 class Run implements MapReduceRun {
   readonly job: string;
   readonly plan: JobPlan;
+  readonly skippedFiles: readonly string[];
   readonly ended: Promise<MapReduceResult>;
   readonly #context: RunContext;
   readonly #workersAbortController = new AbortController();
@@ -213,6 +231,7 @@ class Run implements MapReduceRun {
     this.#context = context;
     this.job = context.job;
     this.plan = context.plan;
+    this.skippedFiles = context.skippedFiles;
     this.ended = this.#run();
     // A caller that detaches never awaits `ended`, so avoid an unhandled rejection.
     this.ended.catch(() => {});
@@ -222,7 +241,7 @@ class Run implements MapReduceRun {
     const { connection, job } = this.#context;
     // If the request fails, `ended` stays pending and the caller may cancel again.
     jobAt(connection, job)
-      .execute({ type: 'cancel' })
+      .execute({ type: 'cancel' }, { create: false })
       .catch(() => {});
   }
 
@@ -235,7 +254,7 @@ class Run implements MapReduceRun {
     const { connection, workers, memoryBytes } = this.#context;
     const watch = this.#watch();
     const { signal } = this.#workersAbortController;
-    const workersFinished = runWorkersAt(connection, { workers, memoryBytes, signal });
+    const workersFinished = runWorkers(connection, { workers, memoryBytes, signal });
     let finalSnapshot: JobSnapshot | undefined;
     try {
       // If the workers finish before the job has ended, they have failed.
@@ -276,7 +295,7 @@ class Run implements MapReduceRun {
   }
 
   #result(snapshot: JobSnapshot | undefined): MapReduceResult {
-    const { job, plan } = this;
+    const { job, plan, skippedFiles } = this;
     if (snapshot === undefined) throw new Error(`detached from job ${job}, which is still running`);
     const progress = jobProgress(snapshot, Date.now());
     if (progress.state === 'failed') throw new JobFailed(progress.failure ?? 'unknown reason');
@@ -286,7 +305,7 @@ class Run implements MapReduceRun {
       folder.output(partition),
     );
     const skipped = leftOut(snapshot.context);
-    return { job, outputs, skipped, progress };
+    return { job, outputs, skipped, skippedFiles, progress };
   }
 
   /** Removes temporary folders. If the caller has detached, the running job keeps its folder. */

@@ -5,12 +5,10 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Assignment } from '../job/assignment.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { JobEndWatcher } from '../jobEndWatcher.js';
-import { connectTo, type Entrance } from './nodeConnect.js';
 import { runWorkerLoop } from './nodeWorker.js';
 import { workersMax } from './nodeWorkerCount.js';
 import { takeWorkerProcess, type WorkerProcess } from './nodeWorkerProcess.js';
@@ -19,8 +17,7 @@ const restartDelayMs = 100;
 /** The pool gives up after this many consecutive processes die during startup. */
 const startupFailuresMax = 5;
 
-export interface RunWorkersOptions {
-  readonly cluster: Entrance;
+interface PoolOptions {
   /** The number of worker processes, up to 256. */
   readonly workers: number;
   /** The approximate size of each worker's key-value buffer, in bytes. Default: 64 MiB. */
@@ -31,8 +28,6 @@ export interface RunWorkersOptions {
   readonly onLost?: ((reason: string) => void) | undefined;
 }
 
-type PoolOptions = Omit<RunWorkersOptions, 'cluster'>;
-
 /** The error for a pool whose worker processes repeatedly died during startup. */
 export class WorkersFailed extends Error {
   constructor(reason: string) {
@@ -41,35 +36,12 @@ export class WorkersFailed extends Error {
   }
 }
 
-const knownRunWorkersOptions: KnownOptions<RunWorkersOptions> = {
-  cluster: true,
-  workers: true,
-  memoryBytes: true,
-  signal: true,
-  onLost: true,
-};
-
 /**
  * Runs worker processes for a cluster until the signal aborts, and resolves when they have exited.
  * Dead processes are replaced. If the cluster is unreachable, the workers wait for it. Rejects with
- * {@link WorkersFailed} if processes keep dying during startup. Rejects with {@link JobRefused} if
- * the options are invalid or the cluster does not run jobs.
+ * {@link WorkersFailed} if processes keep dying during startup.
  */
-export async function runWorkers(options: RunWorkersOptions): Promise<void> {
-  assertKnownOptions('runWorkers', options, knownRunWorkersOptions);
-  const connection = connectTo(options.cluster);
-  try {
-    await runWorkersAt(connection, options);
-  } finally {
-    await connection.stop();
-  }
-}
-
-/** Like {@link runWorkers}, over an existing connection. */
-export async function runWorkersAt(
-  connection: ActorConnection,
-  options: PoolOptions,
-): Promise<void> {
+export async function runWorkers(connection: ActorConnection, options: PoolOptions): Promise<void> {
   assertWorkerCount(options.workers);
   const pool = new WorkerPool(connection, options);
   const stop = (): void => pool.stop();

@@ -13,12 +13,12 @@ import { type JobSnapshot, job } from '../job/job.js';
 import { board } from '../job/jobQueue.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt, mapReduceMachines } from '../mapReduceMachines.js';
+import { runWorker } from '../testSupport/nodeInProcessWorker.fixture.js';
 import { readOutputs } from '../testSupport/outputs.fixture.js';
 import { watchState } from '../watchState.js';
 import { workOn } from '../worker.js';
 import { cancelJob } from './nodeCancelJob.js';
 import { createJobPlan, submit } from './nodeSubmit.js';
-import { runWorker } from './nodeWorker.js';
 
 const slow = fileURLToPath(new URL('../testApps/slow.fixture.js', import.meta.url));
 let folder: string;
@@ -226,6 +226,17 @@ describe('a job that has ended and was removed', () => {
     const perform = () => cancelAndAwaitRemoval(name);
     const working = workOn({ job: jobAt(cluster, name), worker: 'w', perform });
     await expect(working).rejects.toMatchObject({ reason: 'ended' });
+    expect(await jobAt(cluster, name).exists()).toBe(false);
+  });
+
+  it('is not recreated by a report that comes after its name was forgotten', async () => {
+    const name = await submit(cluster, await createPlan());
+    const perform = async (): Promise<void> => {
+      await cancelAndAwaitRemoval(name);
+      await jobAt(cluster, name).forget();
+    };
+    const working = workOn({ job: jobAt(cluster, name), worker: 'w', perform });
+    await expect(working).rejects.toMatchObject({ reason: 'missing' });
     expect(await jobAt(cluster, name).exists()).toBe(false);
   });
 

@@ -15,9 +15,10 @@ import {
   removeJobFolder,
   removeOrphanedFolders,
 } from '../job/nodeJobFolders.js';
+import { readsWholeFiles, validateWholeFiles, wholeFileBytesMax } from '../job/wholeFiles.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
 import { builtInApps, loadApp } from '../tasks/nodeLoadApp.js';
-import { resolveInputFiles } from './nodeInputFiles.js';
+import { type InputControls, resolveInputFiles } from './nodeInputFiles.js';
 
 /** A job as the user specifies it. Paths may be relative to the working directory. */
 export interface JobRequest
@@ -43,7 +44,10 @@ const copiedOptions = [
  * Builds a validated plan. Rejects with {@link JobRefused} or `AppRefused` if the request is
  * invalid. If the signal aborts, stops reading standard input and rejects with the signal's reason.
  */
-export async function createJobPlan(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
+export async function createJobPlan(
+  request: JobRequest,
+  controls: InputControls = {},
+): Promise<JobPlan> {
   const { app, files, outFolder, parameters = {} } = request;
   const specifiedOptions = copiedOptions.flatMap((name) => {
     const value = request[name];
@@ -52,17 +56,22 @@ export async function createJobPlan(request: JobRequest, signal?: AbortSignal): 
   assertTextOptions(request);
   const options = { ...planDefaults, ...Object.fromEntries(specifiedOptions) };
   const isBuiltIn = (builtInApps as readonly string[]).includes(app);
+  const appPath = isBuiltIn ? app : path.resolve(app);
+  const loadedApp = await loadApp(appPath, parameters);
+  const isWhole = readsWholeFiles(loadedApp);
+  // Without splits, the requested size still limits how many small files share a task.
+  const splitBytes = isWhole ? Math.min(options.splitBytes, wholeFileBytesMax) : options.splitBytes;
   const plan: JobPlan = {
     ...options,
-    app: isBuiltIn ? app : path.resolve(app),
+    splitBytes: isWhole ? wholeFileBytesMax : splitBytes,
+    app: appPath,
     parameters,
     inFolder: process.cwd(),
-    files: await resolveInputFiles(files, { ...options, signal }),
+    files: await resolveInputFiles(files, { ...options, ...controls, splitBytes }),
     outFolder: path.resolve(outFolder),
   };
-  const validationError = validateJobPlan(plan);
+  const validationError = validateWholeFiles(loadedApp, plan) ?? validateJobPlan(plan);
   if (validationError !== undefined) throw new JobRefused(validationError);
-  await loadApp(plan.app, parameters);
   assertNoOutputs(plan);
   return plan;
 }

@@ -1,11 +1,9 @@
 /** A worker for all jobs of a cluster. It works on the first queued job with an unassigned task. */
 
-import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { backoffMs } from '../../../actors/time/retry.js';
-import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Perform } from '../job/assignment.js';
 import type { JobSnapshot } from '../job/job.js';
@@ -13,10 +11,10 @@ import type { Board } from '../job/jobQueue.js';
 import { hasAssignableTask, hasUnassignedTask } from '../job/jobTasks.js';
 import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
-import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { waitForState, waitForTask, workOnce } from '../worker.js';
 
-interface WorkerLoopOptions extends Pick<RunWorkerOptions, 'connection'> {
+interface WorkerLoopOptions {
+  readonly connection: ActorConnection;
   /** The worker's unique name. */
   readonly worker: string;
   /** Stops the worker after its current task, without reporting that task. */
@@ -29,16 +27,6 @@ interface WorkerLoopOptions extends Pick<RunWorkerOptions, 'connection'> {
   readonly onJob?: (job: string | undefined) => void;
 }
 
-export interface RunWorkerOptions {
-  /** The connection to the coordinator: a client, a server or a cluster. */
-  readonly connection: ActorConnection;
-  /** The worker's unique name. Default: a random one. */
-  readonly worker?: string | undefined;
-  /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
-  readonly memoryBytes?: number | undefined;
-  readonly signal: AbortSignal;
-}
-
 /**
  * Delays, in ms:
  * - `idle`: the longest wait for a change while no job has an available task.
@@ -46,26 +34,7 @@ export interface RunWorkerOptions {
  */
 const delaysMs = { idle: 1_000, empty: 10_000 } as const;
 
-const knownRunWorkerOptions: KnownOptions<RunWorkerOptions> = {
-  connection: true,
-  worker: true,
-  memoryBytes: true,
-  signal: true,
-};
-
-/**
- * Runs tasks in this process until the signal aborts. The current task is finished before the
- * worker stops. For protection against a map function that hangs or exits the process, use
- * `runWorkers` instead.
- */
-export async function runWorker(options: RunWorkerOptions): Promise<void> {
-  assertKnownOptions('runWorker', options, knownRunWorkerOptions);
-  const { worker = randomUUID(), memoryBytes: bytesMax } = options;
-  const performInProcess = (jobName: string): Perform => createTaskRunner({ jobName, bytesMax });
-  return runWorkerLoop({ ...options, worker, perform: performInProcess });
-}
-
-/** The loop behind {@link runWorker}, with a custom way to run tasks. */
+/** Runs tasks until one of the signals aborts. Waits for a cluster that is unreachable. */
 export async function runWorkerLoop(worker: WorkerLoopOptions): Promise<void> {
   const { connection, leaving } = worker;
   const signal = leaving === undefined ? worker.signal : AbortSignal.any([leaving, worker.signal]);
@@ -116,7 +85,7 @@ async function workOnNextJob(
   return false;
 }
 
-/** Whether a queued job has ended. It has no plan if a late event has created it again. */
+/** Whether a queued job has ended. It has no plan if a worker of 0.8.0 has recreated it. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../../testSupport/sampling.js';
-import { groupPairs, mergeRuns } from './mergeRuns.js';
-import { type KeyValues, keyOrder, valuesOf } from './pairLine.js';
+import { mergeRuns } from './mergeRuns.js';
+import { type KeyValues, keyOrder } from './pairLine.js';
 
 const order = keyOrder({ map: () => {}, reduce: () => undefined });
 const pair = fc.record({
@@ -46,29 +46,10 @@ describe('runs that are merged', () => {
           open--;
         }
       })();
-    for (const { key } of groupPairs(mergeRuns([countedRun(), countedRun()], order))) {
+    for (const { key } of mergeRuns([countedRun(), countedRun()], order)) {
       expect([key, open]).toEqual(['a', 2]);
       break;
     }
     expect(open).toBe(0);
-  });
-});
-
-describe('pairs that are grouped', () => {
-  it('yield every value under its key', () => {
-    fc.assert(
-      fc.property(run, fc.nat(3), (pairs, readMax) => {
-        const groupCount = [...groupPairs(pairs)].length;
-        expect(groupCount).toBe(new Set(pairs.map(({ key }) => key)).size);
-        for (const { key, values } of groupPairs(pairs)) {
-          const expected = pairs.filter((entry) => entry.key === key).flatMap(valuesOf);
-          const read = [];
-          // An app may stop in the middle of a group.
-          for (const value of values) if (read.push(value) > readMax) break;
-          expect(read).toEqual(expected.slice(0, readMax + 1));
-        }
-      }),
-      { seed: 1, numRuns: 300 },
-    );
   });
 });

@@ -1,8 +1,6 @@
-/** Merges sorted runs of pairs as a stream, using a binary heap, and groups the result by key. */
+/** Merges sorted runs of pairs as a stream, using a binary heap. */
 import { placeInHeap } from '../../../actors/basics/binaryHeap.js';
-import type { Json } from '../job/app.js';
-import { ValueStream } from './lazyArray.js';
-import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
+import type { KeyOrder, KeyValues } from './pairLine.js';
 
 interface RunHead {
   readonly entry: KeyValues;
@@ -43,43 +41,4 @@ export function* mergeRuns(
     // Close all runs, even if the consumer stops early.
     for (const iterator of iterators) iterator.return?.();
   }
-}
-
-/** A key and a stream of its values. Values that are not read are skipped. */
-export interface KeyGroup {
-  readonly key: string;
-  readonly values: Iterable<Json>;
-}
-
-/** An iterator with one entry of lookahead. */
-interface Cursor {
-  readonly iterator: Iterator<KeyValues>;
-  next: IteratorResult<KeyValues>;
-}
-
-/** Groups adjacent entries by key. A group's values are valid until the next group is requested. */
-export function* groupPairs(entries: Iterable<KeyValues>): Generator<KeyGroup> {
-  const iterator = entries[Symbol.iterator]();
-  const cursor: Cursor = { iterator, next: iterator.next() };
-  try {
-    while (cursor.next.done !== true) {
-      const { key } = cursor.next.value;
-      yield { key, values: new ValueStream(valuesOfKey(key, cursor)) };
-      while (hasKey(key, cursor.next)) cursor.next = iterator.next();
-    }
-  } finally {
-    iterator.return?.();
-  }
-}
-
-function* valuesOfKey(key: string, cursor: Cursor): Generator<Json> {
-  for (; hasKey(key, cursor.next); cursor.next = cursor.iterator.next())
-    yield* valuesOf(cursor.next.value);
-}
-
-function hasKey(
-  key: string,
-  next: IteratorResult<KeyValues>,
-): next is IteratorYieldResult<KeyValues> {
-  return next.done !== true && next.value.key === key;
 }

@@ -35,13 +35,18 @@ export class MapCalls {
   readonly #addPair: Emit<Json>;
   #pendingCalls: AsyncCall[] = [];
   #lateEmitError: Error | undefined;
+  /** The first error of `add`. A map function that catches it would silently lose pairs. */
+  #addFailure: { readonly error: unknown } | undefined;
 
   /** `add` receives the pairs of all calls. */
   constructor(add: Emit<Json>) {
     this.#addPair = add;
   }
 
-  /** Calls the map function, and resolves when its emitted and returned pairs have been added. */
+  /**
+   * Calls the map function, and resolves when its emitted and returned pairs have been added.
+   * Rejects if a pair could not be added, even if the map function has caught that error.
+   */
   async call(map: (emit: Emit<Json>) => MapAnswer<Json>): Promise<void> {
     const { emit, close } = this.#openEmit();
     const callContext = {};
@@ -53,6 +58,7 @@ export class MapCalls {
       // Await only an asynchronous call. Awaiting a synchronous one would delay `close`, so a late
       // emit could go unnoticed.
       if (pairsAdded !== undefined) await pairsAdded;
+      if (this.#addFailure !== undefined) throw this.#addFailure.error;
     } finally {
       close();
       if (detector.isDetected)
@@ -85,7 +91,12 @@ export class MapCalls {
     return {
       emit: (key, value) => {
         if (isOpen) {
-          add(key, value);
+          try {
+            add(key, value);
+          } catch (error) {
+            this.#addFailure ??= { error };
+            throw error;
+          }
           return;
         }
         const lateEmitError = new Error(`map emitted a pair after it had returned: ${remedy}`);

@@ -42,9 +42,14 @@ async function runPipeline(app: MapReduceApp, text: string): Promise<string> {
 describe('an app between streams', () => {
   it.each([
     ['lines', sort],
-    ['contents', { ...sort, reads: undefined, map: mapContents }],
+    ['chunks', { ...sort, reads: 'chunks', map: mapContents }],
   ])('that reads %s receives all of the input', async (_, app) => {
     expect(await runPipeline(app as MapReduceApp, 'b\r\nä\n\nb\nlast')).toBe('\nb\nb\nlast\nä\n');
+  });
+
+  it('gets its whole input unchanged by default', async () => {
+    const app: MapReduceApp = { map: (_, contents) => [['all', contents]], reduce: () => 0 };
+    expect(await runMapper(app, 'b\r\nä')).toBe('all\t"b\\r\\nä"\n');
   });
 
   it('preserves characters that other programs treat as line breaks', async () => {
@@ -58,13 +63,14 @@ describe('an app between streams', () => {
     await expect(ungrouped).rejects.toThrow('the key the reappears after other keys');
   });
 
-  it('receives the values of a key lazily', async () => {
+  it('receives the values of a key lazily, on request', async () => {
     let read = 0;
     const endless = function* (): Generator<KeyValues> {
       for (;;) yield { key: 'a', values: `${read++}` };
     };
     const app: MapReduceApp<number> = {
       map() {},
+      streamsValues: true,
       reduce(_, values) {
         for (const value of values) if (value === 3) throw new Error(`${read} were read`);
         return undefined;

@@ -4,17 +4,20 @@
  */
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
+import { buffer as readAll } from 'node:stream/consumers';
 import { toPlainUtf8 } from '../input/nodeDecodeInput.js';
 import { stripBom } from '../input/nodeUtf8.js';
 import type { MapReduceApp } from '../job/app.js';
+import { readsWholeFiles } from '../job/wholeFiles.js';
 import { SeenKeys } from './keyGroupingCheck.js';
-import { groupPairs } from './mergeRuns.js';
+import { groupPairs } from './keyGroups.js';
 import { MapCalls } from './nodeCallMapFunction.js';
 import { LineSplitter } from './nodeLineSplitter.js';
+import { decodeUtf8OrThrow, limitWholeFile } from './nodeSplitReader.js';
 import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, outputLines, pairLine } from './pairLine.js';
 
-/** The map function receives whole lines, in batches of about this many characters. */
+/** An app that reads lines or chunks receives them in batches of about this many characters. */
 const batchLength = 4 * 1024 * 1024;
 const bytesMax = 64 * 1024 * 1024;
 
@@ -51,15 +54,26 @@ export async function streamMap(
     length = 0;
     for (const line of spilledLines.splice(0)) await write(output, line);
   };
-  for await (const chunkLines of linesFrom(toPlainUtf8(input, { name: 'the input', encoding }))) {
-    for (const line of chunkLines) {
-      lines.push(line);
-      length += line.length + 1;
-      if (length >= batchLength) await mapBatch();
+  const bytes = toPlainUtf8(input, { name: 'the input', encoding });
+  if (app.reads !== 'lines' && readsWholeFiles(app)) {
+    const contents = decodeUtf8OrThrow(
+      await readAll(limitWholeFile(bytes, 'the input')),
+      'the input',
+      0,
+    );
+    await calls.call((emit) => app.map(name, contents, emit));
+  } else {
+    for await (const chunkLines of linesFrom(bytes)) {
+      for (const line of chunkLines) {
+        lines.push(line);
+        length += line.length + 1;
+        if (length >= batchLength) await mapBatch();
+      }
     }
+    if (lines.length > 0) await mapBatch();
   }
-  if (lines.length > 0) await mapBatch();
   await calls.settle();
+  for (const line of spilledLines) await write(output, line);
   for (const run of buffer.take()) for (const entry of run) await write(output, pairLine(entry));
   await flush(output);
 }
@@ -86,9 +100,9 @@ export async function streamReduce(
   separator?: string,
 ): Promise<void> {
   const seenKeys = new SeenKeys();
-  for (const { key, values } of groupPairs(input)) {
+  for (const { key, reduce } of groupPairs(input, app)) {
     seenKeys.add(key);
-    const result = app.reduce(key, values);
+    const result = reduce();
     const lines = outputLines(key, result instanceof Promise ? await result : result, separator);
     for (const line of lines) await write(output, line);
   }

@@ -51,7 +51,10 @@ describe('an app', () => {
   it.each([
     ['export const reduce = 1;', 'it does not export a function named map'],
     ['export const map = () => {};', 'it does not export a function named reduce'],
-    [`export default { ${members}, reads: 'pages' };`, "`reads` must be 'contents' or 'lines'"],
+    [
+      `export default { ${members}, reads: 'pages' };`,
+      "`reads` must be 'contents', 'chunks' or 'lines'",
+    ],
   ])('is rejected if invalid: %s', async (text, reason) => {
     const file = writeModule(`none${text.length}.mjs`, text);
     await expect(loadApp(file)).rejects.toThrow(`${file} is not an app: ${reason}`);

@@ -2,7 +2,14 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../job/app.js';
+import {
+  type AppOptions,
+  type ArrayReduce,
+  type ContentsMap,
+  type LinesMap,
+  linesOf,
+  type MapReduceApp,
+} from '../job/app.js';
 import { type Assignment, RecordFailure } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { examplePlan } from '../testSupport/examplePlan.fixture.js';
@@ -26,6 +33,7 @@ beforeEach(() => {
   mkdirSync(folder.path);
 });
 
+type LinesApp<V extends number> = LinesMap<V> & ArrayReduce<V> & AppOptions<V>;
 type TaskOverrides = Partial<Assignment> & Partial<TaskEnvironment>;
 
 /** Runs a map task and returns the pairs that it wrote. */
@@ -74,7 +82,7 @@ describe('a map task', () => {
 
   it('fails if its map emits after returning, and throws from that emit', async () => {
     let emitError: unknown;
-    const map: ContentsApp<number>['map'] = (_, contents, emit) => {
+    const map: ContentsMap<number>['map'] = (_, contents, emit) => {
       setImmediate(() => {
         try {
           emit(contents, 1);
@@ -162,6 +170,17 @@ describe('a map task', () => {
     const failure = await errorOf(app, { bytesMax: tinyBufferBytes });
     expect(failure).toMatchObject({ code: 'EISDIR' });
     expect(failure).not.toBeInstanceOf(RecordFailure);
+  });
+
+  it('fails if a value is refused, even if its map catches the error', async () => {
+    const map: ContentsMap['map'] = (_, contents, emit) => {
+      try {
+        emit(contents, new Date(0));
+      } catch {
+        // Like an app that ignores input it cannot parse.
+      }
+    };
+    expect(String(await errorOf({ map, reduce }))).toContain('is not JSON: an instance of Date');
   });
 
   it.each([

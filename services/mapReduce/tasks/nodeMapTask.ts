@@ -16,8 +16,9 @@ import {
   type Split,
   splitOf,
 } from '../job/jobPlan.js';
+import { readsWholeFiles } from '../job/wholeFiles.js';
 import { CurrentRecord } from './currentRecord.js';
-import { LazyArray } from './lazyArray.js';
+import { ItemStream } from './itemStream.js';
 import { mergeRuns } from './mergeRuns.js';
 import { writeFiles, writeRun } from './nodeAtomicFile.js';
 import { MapCalls } from './nodeCallMapFunction.js';
@@ -26,7 +27,7 @@ import { collectGarbage, retainForJit } from './nodeGarbageCollection.js';
 import { premergeRuns } from './nodePremergeRuns.js';
 import { readRun } from './nodeSortedRunReader.js';
 import { SplitLines } from './nodeSplitLines.js';
-import { readSplit } from './nodeSplitReader.js';
+import { limitWholeFile, readSplit } from './nodeSplitReader.js';
 import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
@@ -37,32 +38,19 @@ import { keyOrder } from './pairLine.js';
  */
 export class MapBuffer extends PairBuffer {
   readonly #record: CurrentRecord;
-  readonly #failure: { error?: unknown };
 
   constructor(record: CurrentRecord, options: PairBufferOptions) {
-    const failure: { error?: unknown } = {};
     const spill = (runs: Runs): void => {
-      try {
-        options.spill(runs);
-      } catch (error) {
-        failure.error = error;
-        throw error;
-      }
+      options.spill(runs);
       record.resume();
     };
     super({ ...options, spill });
     this.#record = record;
-    this.#failure = failure;
   }
 
   override take(): Runs {
     this.#record.suspend();
     return super.take();
-  }
-
-  /** Rethrows any error from writing pairs to disk, which the map function may have caught. */
-  assertNoSpillError(): void {
-    if ('error' in this.#failure) throw this.#failure.error;
   }
 }
 
@@ -105,7 +93,6 @@ export async function mapTask(assignment: Assignment, environment: TaskEnvironme
   const calls = new MapCalls(buffer.add);
   try {
     await mapInput(assignment, { calls, app, record, folder });
-    buffer.assertNoSpillError();
     await writeMerged(buffer.take(), spills, assignment, environment);
     buffer.clear();
     await calls.settle();
@@ -220,20 +207,23 @@ async function mapParts(
   }
 }
 
-/** Decodes a file into a temporary plain file, and runs the map function on each split of it. */
+/** Decodes a file into a temporary plain file, and maps that file whole or in splits. */
 async function mapEncoded(
   { name, path = name }: InputPart,
   assignment: Assignment,
   context: MapContext,
 ): Promise<void> {
   const { plan, token } = assignment;
-  const { encoding, splitBytes } = plan;
+  const { encoding } = plan;
+  const isWhole = readsWholeFiles(context.app);
+  const splitBytes = isWhole ? Number.POSITIVE_INFINITY : plan.splitBytes;
   const decodedPath = context.folder.decodedInput(token);
   const input = createReadStream(resolve(plan.inFolder, path));
   const { toPlainUtf8 } = await import('../input/nodeDecodeInput.js');
   try {
     const output = createWriteStream(decodedPath);
-    await pipeline(toPlainUtf8(input, { name, encoding }), output);
+    const decoded = toPlainUtf8(input, { name, encoding });
+    await pipeline(isWhole ? limitWholeFile(decoded, name) : decoded, output);
     const bytes = output.bytesWritten;
     const assignmentWithoutSkips = { ...assignment, leftOut: [] };
     for (let from = 0; from === 0 || from < bytes; from += splitBytes) {
@@ -257,7 +247,7 @@ async function mapSplit(
   }
   const lines = new SplitLines({ split: { ...split, title: name }, leftOut, record, offset });
   try {
-    if (!lines.isInsideLine) await calls.call((emit) => app.map(name, new LazyArray(lines), emit));
+    if (!lines.isInsideLine) await calls.call((emit) => app.map(name, new ItemStream(lines), emit));
   } finally {
     lines.close();
   }

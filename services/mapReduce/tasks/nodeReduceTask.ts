@@ -3,7 +3,8 @@ import { rmSync } from 'node:fs';
 import type { MapReduceApp } from '../job/app.js';
 import type { Assignment } from '../job/assignment.js';
 import { skippedToken } from '../job/jobTasks.js';
-import { groupPairs, mergeRuns } from './mergeRuns.js';
+import { groupPairs } from './keyGroups.js';
+import { mergeRuns } from './mergeRuns.js';
 import { type RunFile, writeFiles } from './nodeAtomicFile.js';
 import type { TaskEnvironment } from './nodeMapTask.js';
 import { premergeRuns } from './nodePremergeRuns.js';
@@ -38,10 +39,10 @@ async function reduceInto(
   app: MapReduceApp,
   separator: string | undefined,
 ): Promise<void> {
-  for (const { key, values } of groupPairs(pairs)) {
+  for (const { key, reduce } of groupPairs(pairs, app)) {
     // Await the result only if it is a promise, because an `await` for each of millions of keys
     // would be slow.
-    const result = app.reduce(key, values);
+    const result = reduce();
     const lines = outputLines(key, result instanceof Promise ? await result : result, separator);
     for (const line of lines) output.write(line);
   }

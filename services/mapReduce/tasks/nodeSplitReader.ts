@@ -5,6 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { assertUtf8, stripBom } from '../input/nodeUtf8.js';
 import { PermanentFailure } from '../job/assignment.js';
 import type { Split } from '../job/jobPlan.js';
+import { tooLargeMessage, wholeFileBytesMax } from '../job/wholeFiles.js';
 
 /** The read size while searching for the end of the last line, in bytes. */
 const lookaheadBytes = 64 * 1024;
@@ -50,8 +51,21 @@ export async function readSplit(split: TitledSplit): Promise<string | undefined>
   }
 }
 
+/** Passes on the bytes of a file of unknown size. Throws as soon as it is too large for `map`. */
+export async function* limitWholeFile(
+  chunks: AsyncIterable<Uint8Array>,
+  name: string,
+): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    bytes += chunk.length;
+    if (bytes > wholeFileBytesMax) throw new PermanentFailure(tooLargeMessage(name));
+    yield chunk;
+  }
+}
+
 /** Decodes and validates UTF-8. Checking for pure ASCII first is faster than always decoding. */
-function decodeUtf8OrThrow(bytes: Buffer, name: string, from: number): string {
+export function decodeUtf8OrThrow(bytes: Buffer, name: string, from: number): string {
   if (isAscii(bytes)) return bytes.toString('latin1');
   const text = bytes.toString('utf8');
   assertUtf8(text, bytes, name, from);

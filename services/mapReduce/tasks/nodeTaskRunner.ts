@@ -5,6 +5,7 @@ import { withInputCheck } from '../input/nodeInputCheck.js';
 import type { Assignment, Perform } from '../job/assignment.js';
 import { PermanentFailure, RecordFailure } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
+import { validateWholeFiles } from '../job/wholeFiles.js';
 import type { CrashNote } from './nodeCrashNote.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 import { loadApp } from './nodeLoadApp.js';
@@ -35,6 +36,9 @@ async function runTask(
   const folder = new JobFolder(plan.outFolder, jobName);
   if (stage === 'publishing') return publish(assignment, folder);
   const app = await loadApp(plan.app, plan.parameters);
+  // Reduce tasks check too, because an earlier release may have run the map tasks.
+  const splitError = validateWholeFiles(app, plan);
+  if (splitError !== undefined) throw new PermanentFailure(splitError);
   const runStage = stage === 'mapping' ? mapTask : reduceTask;
   try {
     await runStage(assignment, { app, folder, bytesMax, crashNote });

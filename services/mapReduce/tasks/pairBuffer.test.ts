@@ -118,6 +118,34 @@ describe('buffered pairs', () => {
     expect(() => fillBuffer(app, twice)).toThrow('the value of "a" is not JSON');
   });
 
+  it.each([
+    ['an instance of Set', new Set([1])],
+    ['an instance of Map', { totals: new Map() }],
+    ['an instance of Date', [{ at: new Date(0) }]],
+    ['an instance of Buffer', Buffer.from('a')],
+    ['an instance of RangeError', new RangeError('a')],
+    ['Infinity', { min: Number.POSITIVE_INFINITY }],
+    ['undefined', [undefined]],
+    ['a function', { run() {} }],
+    ['an array with holes or named properties', /(?<first>a)/u.exec('a')],
+  ])('are rejected if JSON would alter %s in them', (part, value) => {
+    const combining = { ...plain, combine: () => value };
+    const message = `the value of "a" is not JSON: ${part}; emit only`;
+    expect(() => fillBuffer(plain, [['a', value as never]])).toThrow(message);
+    expect(() =>
+      fillBuffer(combining, [
+        ['a', 1],
+        ['a', 2],
+      ]),
+    ).toThrow(message);
+  });
+
+  it('may have an undefined property, or no prototype', () => {
+    const value = { none: undefined, groups: /(?<first>a)/u.exec('a')!.groups };
+    const { last } = fillBuffer(plain, [['a', value as never]]);
+    expect(allValues(last)).toEqual([{ groups: { first: 'a' } }]);
+  });
+
   it('are rejected with a value whose toJSON returns undefined', () => {
     const unserializable = { toJSON: () => undefined } as unknown as Json;
     expect(() => fillBuffer(plain, [['a', unserializable]])).toThrow(

@@ -142,18 +142,38 @@ function assertPair(key: unknown, value: unknown): void {
       return;
     default:
   }
-  throw new TypeError(invalidValueMessage(key, value));
+  throw invalidValueError(key, typeof value === 'function' ? 'a function' : String(value));
 }
 
 function stringifyValue(key: string, value: Json): string {
   if (typeof value === 'number') return `${value}`;
-  const json = JSON.stringify(value) as string | undefined;
-  if (json === undefined) throw new TypeError(invalidValueMessage(key, value));
+  // This comes first, because it throws for a cycle.
+  const json = JSON.stringify(value);
+  if (typeof value === 'object') assertSurvives(key, value);
   return json;
 }
 
-function invalidValueMessage(key: string, value: unknown): string {
-  return `the value of ${JSON.stringify(key)} is not JSON: ${String(value)}`;
+/**
+ * Throws unless `reduce` would get an equal value. A property that is `undefined` may be dropped,
+ * because it reads the same afterwards.
+ */
+function assertSurvives(key: string, value: unknown): void {
+  if (typeof value !== 'object') return assertPair(key, value);
+  if (value === null) return;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const members: readonly unknown[] = Object.values(value);
+  if (prototype === Array.prototype) {
+    if (members.length !== (value as unknown[]).length)
+      throw invalidValueError(key, 'an array with holes or named properties');
+    for (const item of value as unknown[]) assertSurvives(key, item);
+  } else if (prototype === Object.prototype || prototype === null) {
+    for (const member of members) if (member !== undefined) assertSurvives(key, member);
+  } else throw invalidValueError(key, `an instance of ${value.constructor.name}`);
+}
+
+function invalidValueError(key: string, part: string): TypeError {
+  const remedy = 'emit only plain objects, arrays, strings, finite numbers, booleans and null';
+  return new TypeError(`the value of ${JSON.stringify(key)} is not JSON: ${part}; ${remedy}`);
 }
 
 /** Estimates a value's size on the heap, in bytes. */

@@ -2,11 +2,12 @@
  * The input and files of a simulated job, with injected bad records. Files are in memory that all
  * workers share, and appear atomically.
  */
-import { type LinesApp, linesOf } from '../job/app.js';
+import { type LinesMap, linesOf, type MapReduceApp } from '../job/app.js';
 import { type Assignment, RecordFailure } from '../job/assignment.js';
 import { type ByteRange, formatLocation } from '../job/jobPlan.js';
 import { CurrentRecord } from '../tasks/currentRecord.js';
-import { groupPairs, mergeRuns } from '../tasks/mergeRuns.js';
+import { groupPairs } from '../tasks/keyGroups.js';
+import { mergeRuns } from '../tasks/mergeRuns.js';
 import { PairBuffer } from '../tasks/pairBuffer.js';
 import { type KeyValues, keyOrder, outputLines } from '../tasks/pairLine.js';
 
@@ -72,7 +73,7 @@ export function oracle(excluded: readonly string[] = []): string[] {
   return [...counts].map(([word, count]) => `${word} ${count}`).sort();
 }
 
-const countWords: LinesApp<number> = {
+const countWords: LinesMap<number> & MapReduceApp<number> = {
   reads: 'lines',
   map(_, lines, emit) {
     for (const line of lines) for (const word of line.split(' ')) emit(word, 1);
@@ -121,8 +122,8 @@ export class SimulatedFiles {
       required(this.#runs.get(`${map}-${task}.${mapToken}`)),
     );
     let text = '';
-    for (const { key, values } of groupPairs(mergeRuns(runs, keyOrder(countWords)))) {
-      const total = countWords.reduce(key, values as Iterable<number>) as number;
+    for (const { key, reduce } of groupPairs(mergeRuns(runs, keyOrder(countWords)), countWords)) {
+      const total = reduce() as number;
       text += [...outputLines(key, total)].join('');
     }
     this.#outputs.set(`${task}.${token}`, text);

@@ -129,12 +129,16 @@ export async function simulateJob(
       instance.tokens.push(assignment.token);
     };
     const logic = instance.program.logic<Job>('job');
-    void workOn({ job: logic, worker, perform, clock });
+    // A worker learns of a job only after its submission.
+    void submitted.then(() => workOn({ job: logic, worker, perform, clock }));
     return instance;
   };
   const owner = world.program();
   const plan = examplePlan({ reduceCount, taskTimeoutMs, attemptsMax, isSkipping });
-  void sendUntilAcknowledged(owner, { type: 'submit', plan: { ...plan, files: inputFiles } });
+  const submitted = sendUntilAcknowledged(owner, {
+    type: 'submit',
+    plan: { ...plan, files: inputFiles },
+  });
   for (let slot = 0; slot < workerCount; slot++) startWorker(slot);
   for (const fault of mishaps) {
     world.clock.schedule(fault.at, () => {

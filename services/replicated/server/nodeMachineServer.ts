@@ -14,19 +14,12 @@ import {
 import { assertNoOpenPort } from '../../platform/host/openPorts.js';
 import type { KvGroupOptions } from '../../platform/host/serverOptions.js';
 import type { HasMonitoredSource } from '../../platform/operations/monitoring/source.js';
-import type { ClientListener } from '../../platform/redis/platform.js';
 import { groupName, groupNumberMax, groupPort } from '../../platform/sharding/admin/groupName.js';
 import type { Replicated } from '../replicate.js';
 import { MachineProcess } from './machineProcess.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
-import { machinePlatform } from './nodeMachinePlatform.js';
+import { machinePlatform, noListener } from './nodeMachinePlatform.js';
 import { claimFolder } from './nodeMachinesFolder.js';
-
-const noListener: ClientListener = {
-  listen: (_host, _port, done) => done(),
-  tcpPort: () => 0,
-  close: () => {},
-};
 
 /** `startLogging` is called before the process starts, and returns the function that ends it. */
 export async function startMachineServer(

@@ -10,13 +10,19 @@ import { type Entry, isCommandKind } from '../../../machines/state/entry.js';
 import { hasMachinesMarker, machinesMarkerOf } from '../../platform/host/nodeDataFolder.js';
 import { writeAtomically } from '../../platform/operations/backup/nodeBackupFile.js';
 
-/** Marks the folder as one of machines. Rejects if it may hold keys. */
-export async function claimFolder(folder: string): Promise<void> {
+/**
+ * Marks the folder as one of machines. Rejects if it may hold keys. With `mayHaveSnapshot`, a
+ * folder with a snapshot is left unmarked instead: a server of machines fails to start from any
+ * other snapshot, so the caller marks the folder after the start.
+ */
+export async function claimFolder(folder: string, { mayHaveSnapshot = false } = {}): Promise<void> {
   if (hasMachinesMarker(folder)) return;
   const store = directoryStore(folder);
   const { snapshot, entries } = await promisify<Recovered>((done) => store.open(done))();
   await new Promise<void>((resolve) => store.close(() => resolve()));
-  if (snapshot === undefined && entries.every(isJsonIfCommand)) return writeMachinesMarker(folder);
+  const hasJsonLog = entries.every(isJsonIfCommand);
+  if (hasJsonLog && snapshot === undefined) return writeMachinesMarker(folder);
+  if (hasJsonLog && mayHaveSnapshot) return;
   const remedy = 'if createServer wrote it with these machines, create the empty file';
   throw new Error(
     `${folder} holds keys or other data, not machines; ${remedy} ${machinesMarkerOf(folder)}`,
