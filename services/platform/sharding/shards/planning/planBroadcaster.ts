@@ -181,10 +181,16 @@ function nextPlanChange(
     const event = hasRecoveringGroup ? undefined : drainedEvent(statuses, emptyGroups);
     return event && { order: 'plan', event };
   }
+  // Wait for moves between healthy groups. Their source still reports shards that it may be about
+  // to drop, and that the destination may have passed on to a lost group.
+  const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
+  const hasIntactMove = [...statuses].some(
+    ([name, { open }]) => isIntact(name) && open.some(({ to }) => isIntact(to)),
+  );
+  if (hasIntactMove) return undefined;
   if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
     return { order: 'plan', event: recoveryEvent(statuses, recoveryNumber) };
-  // Wait for moves between healthy groups. Ending any other move by a plan needs feature level 4.
-  const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
+  // Ending any other move by a plan needs feature level 4.
   const isReady = ({ recovery, identity, open }: ShardStatus) =>
     recovery === undefined
       ? open.every(({ to }) => !isIntact(to) && (identity !== undefined || !isMember(plan, to)))
