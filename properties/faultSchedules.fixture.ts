@@ -35,12 +35,17 @@ const writes = Array.from({ length: 14 }, (_, n) => ({
   command: n,
 }));
 
+/** With election timeouts of 40 to 44 ms, two candidates often compete in one term. */
+const settings = fc
+  .noShrink(fc.constantFrom(44, 80))
+  .map((electionTimeoutMaxMs) => ({ ...fastTimeouts, electionTimeoutMaxMs }));
+
 /** Three servers suffer up to ten faults in half a second, while clients write to them. */
 export const faultSchedules: fc.Arbitrary<Schedule<number>> = fc.record({
   windows: fc.noBias(fc.array(timedFault, { maxLength: 10 })),
   servers: fc.constant(3),
   forMs: fc.constant(500),
-  settings: fc.constant({ ...fastTimeouts, electionTimeoutMaxMs: 80 }),
+  settings,
   load: fc.constant(writes),
   deviations: fc.constant([]),
 });
@@ -50,8 +55,8 @@ export const seeds = fc.noShrink(fc.nat());
 
 const freshSeed = inject('freshSeed');
 
-/** `npm test` repeats the same few runs, and `npm run properties` makes many new ones. */
-export const runs = { seed: freshSeed ?? 1, numRuns: freshSeed === undefined ? 15 : 200 };
+/** `npm test` repeats the same runs, and `npm run properties` makes many new ones. */
+export const runs = { seed: freshSeed ?? 1, numRuns: freshSeed === undefined ? 40 : 200 };
 
 /** Under `npm run properties`, prints the faults that `runs` generates. */
 export function printTried(): void {

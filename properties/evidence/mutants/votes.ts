@@ -4,7 +4,7 @@ import * as election from '../../../machines/rules/election.js';
 import type { EventOf, RuleResult, ServerContext } from '../../../machines/state/context.js';
 import { rule } from '../../../machines/xstate/rule.js';
 import { buggyMachines } from '../../search/playground/buggyMachines.js';
-import { type Mutant, provide } from './mutant.js';
+import { type GuardArguments, type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
 
@@ -83,6 +83,24 @@ export const voteMutants: readonly Mutant[] = [
         '',
       ),
     ],
+  },
+  {
+    id: 'double-vote',
+    bug: 'A server votes for a second candidate in one term.',
+    breaks: ['Durable Votes', 'Election Safety'],
+    machine: provide({
+      guards: {
+        mayGrantVote: ({ context, event }: GuardArguments) =>
+          event.type === 'RequestVoteRequest' &&
+          event.term === context.currentTerm &&
+          election.isUpToDate(context, event),
+      },
+      actions: {
+        grantVote: rule((context: ServerContext, event: EventOf<'RequestVoteRequest'>) =>
+          election.grantVote({ ...context, votedFor: undefined }, event),
+        ),
+      },
+    }),
   },
   {
     id: 'B6',
