@@ -18,6 +18,11 @@ export class Violated extends Error {
   }
 }
 
+/** Reports a violation of `law` unless `isTrue`. */
+export function demand(law: string, isTrue: boolean, detail: () => string): void {
+  if (!isTrue) throw new Violated(law, detail());
+}
+
 /** Throws unless the values are deeply equal. `law` defaults to the invariant of the program. */
 export function checkEqual(what: string, actual: unknown, expected: unknown, law?: string): void {
   const difference = differenceOf(what, actual, expected);

@@ -21,6 +21,7 @@ import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
 import { defaultsMutants } from './defaults.js';
 import { deployMutants } from './deploys.js';
+import { designMutants } from './designs.js';
 import { feedMutants } from './feeds.js';
 import { jobMutants } from './jobs.js';
 import { keyValueMutants } from './keyValue.js';
@@ -48,6 +49,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Clients and state machine': clientMutants,
   'Callbacks that call the server': callbackMutants,
   'Shard moves': shardMutants,
+  'Members, snapshots, leases and moves in fuzzers': designMutants,
   'Cross-group transactions': transactionMutants,
   'Router, hosting and Redis front end': keyValueMutants,
   'Collections, scripts and blocking pops': dataTypeMutants,

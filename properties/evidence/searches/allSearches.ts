@@ -31,6 +31,7 @@ import { checkCauses } from './causes/causeLaws.js';
 import { clusterSearch } from './cluster/clusterSearch.js';
 import { type WorkloadName, workloadTable } from './cluster/workloads/workloadTable.js';
 import { allFuzzers, type Fuzzer, oneOf } from './components/allFuzzers.js';
+import { sumOf } from './components/draws.js';
 import { playApplyLag } from './embeddedServers/applyLagSearch.js';
 import { playMemoryCluster } from './embeddedServers/memoryClusterSearch.js';
 import { playRunbook } from './embeddedServers/nodeRunbookSearch.js';
@@ -82,8 +83,10 @@ export interface ListedSearch {
   readonly isUnguided?: true;
   /** Returns the search with all its workloads in one sequence of seeds, for the listed mutants. */
   create(): ScheduleSearch | AsyncSearch | SeedSearch;
-  /** The workloads by name, if there are several. They get equal parts of the search's time. */
+  /** The workloads by name, if there are several. They divide the search's time. */
   readonly workloads?: Readonly<Record<string, ListedSearch['create']>>;
+  /** The workloads that get more time than the others, whose weight is 1. */
+  readonly weights?: Readonly<Record<string, number>>;
   /** The search's aimed runs (`aimed/aimedFaults.ts`), which have a share of their own. */
   readonly aimed?: { readonly share: number; readonly schedules: ScheduleSearch['schedules'] };
 }
@@ -235,7 +238,7 @@ const createShardSearch = (): ScheduleSearch => withCauses(shardSearch());
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: {
     // With less, the hour of a release has too few runs for the check of their coverage.
-    share: 8,
+    share: 11,
     create: () => withCauses(raftSearch()),
     aimed: { share: 18, schedules: aimedRaftRuns },
   },
@@ -274,7 +277,9 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   },
   mapreduce: { share: 0.5, create: () => playJob },
   components: {
-    share: 11,
+    share: 48,
+    // These two cover a whole protocol each, and the others one module.
+    weights: { server: 8, shardTable: 5 },
     create: () => fuzzerSearch(oneOf(Object.values(allFuzzers))),
     workloads: Object.fromEntries(
       Object.entries(allFuzzers).map(([name, fuzzer]) => [name, () => fuzzerSearch(fuzzer)]),
@@ -283,20 +288,25 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
 };
 
 /** A workload with its part of the time. Its name is `search/workload`, or that of its search. */
-export interface Workload extends Omit<ListedSearch, 'workloads' | 'aimed'> {
+export interface Workload extends Omit<ListedSearch, 'workloads' | 'weights' | 'aimed'> {
   readonly name: string;
   readonly search: string;
 }
 
-function splitSearch(search: string, { workloads, aimed, ...listed }: ListedSearch): Workload[] {
+function splitSearch(
+  search: string,
+  { workloads, weights, aimed, ...listed }: ListedSearch,
+): Workload[] {
+  const weightOf = (name: string) => weights?.[name] ?? 1;
+  const totalWeight = sumOf(Object.keys(workloads ?? {}), weightOf);
   const ordinary =
     workloads === undefined
       ? [{ ...listed, name: search, search }]
-      : Object.entries(workloads).map(([name, create], _, { length }) => ({
+      : Object.entries(workloads).map(([name, create]) => ({
           ...listed,
           name: `${search}/${name}`,
           search,
-          share: listed.share / length,
+          share: (listed.share * weightOf(name)) / totalWeight,
           create,
         }));
   if (aimed === undefined) return ordinary;

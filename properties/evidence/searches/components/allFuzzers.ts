@@ -30,6 +30,7 @@ import {
   playStreams,
 } from '../../../../actors/transport/requestStreams.fuzz.js';
 import { playDecoders } from '../../../../actors/wire/wire.fuzz.js';
+import { playServerCharts } from '../../../../machines/server.fuzz.js';
 import { playRepairCommands } from '../../../../services/platform/sharding/admin/repairRequests.fuzz.js';
 import { playPlanCommands } from '../../../../services/platform/sharding/admin/shardsAdmin.fuzz.js';
 import { playPlanProcedure } from '../../../../services/platform/sharding/admin/shardsProcedure.fuzz.js';
@@ -38,6 +39,7 @@ import { playOutgoingMoves } from '../../../../services/platform/sharding/shards
 import { playShardPlans } from '../../../../services/platform/sharding/shards/planning/shardPlanner.fuzz.js';
 import { playShardCalls } from '../../../../services/platform/sharding/shards/routing/machineRouter.fuzz.js';
 import { playShardedGroup } from '../../../../services/platform/sharding/shards/sharded.fuzz.js';
+import { playMovingShards } from '../../../../services/platform/sharding/shards/shardTable.fuzz.js';
 import { playBulkRepairs } from '../../../../services/replicated/admin/createActorAdmin.fuzz.js';
 import { playErasureRounds } from '../../../../services/replicated/admin/eraseInstances.fuzz.js';
 import { playProxyClients } from '../../../../services/replicated/client/proxyLogic.fuzz.js';
@@ -66,8 +68,11 @@ import { playUnsafeCharts } from '../../../../services/replicated/step/validatio
 import { playWebRequests } from '../../../../services/replicated/web/webHandler.fuzz.js';
 import type { Dice } from '../../../../testSupport/runs/dice.js';
 
-/** Plays one run, which `dice` determines. Throws or rejects at the first violation. */
-export type Fuzzer = (dice: Dice) => void | Promise<void>;
+/**
+ * Plays one run, which `dice` determines. Throws or rejects at the first violation. A fuzzer may
+ * return how often the run has reached each of its rare situations.
+ */
+export type Fuzzer = (dice: Dice) => void | Promise<void> | Readonly<Record<string, number>>;
 
 export function oneOf(fuzzers: readonly Fuzzer[]): Fuzzer {
   return (dice) => dice.pick(fuzzers)(dice);
@@ -110,8 +115,10 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   requestStreams: oneOf([playStreams, playStreams, playBackpressure, playFailover, playOffline]),
   router: playForwardedRequests,
   sandbox: playSandbox,
+  server: playServerCharts,
   shardMover: playOutgoingMoves,
   shardPlanner: playShardPlans,
+  shardTable: playMovingShards,
   sharded: playShardedGroup,
   shardsAdmin: playPlanCommands,
   shardsProcedure: playPlanProcedure,
