@@ -4,10 +4,7 @@
  */
 
 export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';
-export type {
-  LeaderCleanup,
-  LeaderContext,
-} from './actors/applying/leaderContext.js';
+export type { LeaderCleanup, LeaderContext } from './actors/applying/leaderContext.js';
 export {
   type AppliedEntry,
   CannotApply,
@@ -40,13 +37,12 @@ export type { ElectionReason, LossReason, RaftEvent } from './actors/observing/r
 export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
 export type { Stream } from './actors/observing/stream.js';
-export { RaftError, type RaftErrorCode } from './actors/raftError.js';
+export { RaftError, type RaftErrorCode, type RejectionReason } from './actors/raftError.js';
 export {
+  type BootstrapOptions,
   bootstrapServer,
-  type ChangeOptions,
   type Connection,
   createServer,
-  type FoundOptions,
   type JoinOptions,
   joinServer,
   type Outcome,
@@ -69,6 +65,7 @@ export {
 export {
   type Identity,
   type LogStore,
+  type PurgeProgress,
   type Recovered,
   type SnapshotReader,
   type SnapshotWriter,
@@ -80,7 +77,7 @@ export { type MemoryStoreOptions, memoryStore } from './actors/store/memoryStore
 export type { ProgressNote } from './actors/store/progressNote.js';
 export { walStore } from './actors/store/wal/walStore.js';
 export type { WalStoreOptions } from './actors/store/wal/walStoreOptions.js';
-export { type Clock, systemClock } from './actors/time/clock.js';
+export { type Cancel, type Clock, systemClock } from './actors/time/clock.js';
 export {
   type MemoryNetwork,
   type MemoryNetworkOptions,
@@ -98,7 +95,6 @@ export type {
 export type { WatchLimits } from './actors/transport/watches.js';
 export type { ServerVersions, VersionStatus } from './actors/versionStatus.js';
 export type { SkippedEntry } from './actors/wire/skippedEntries.js';
-export { foundServer, type LeaveOffice, now, type Office } from './exports/deprecated.js';
 export type { ClientSettings } from './machines/client/clientContext.js';
 export type { DiskCondition } from './machines/state/context.js';
 export type { Entry, EntryKind, ServerId } from './machines/state/entry.js';
@@ -109,6 +105,8 @@ export { defaultSettings, type Settings } from './machines/state/settings.js';
 export type {
   ActorAdmin,
   AdminFilter,
+  DeadLetter,
+  EraseResult,
   HistoryEntry,
   InstanceDescription,
   InstanceDump,
@@ -116,7 +114,9 @@ export type {
   MachineSummary,
   RepairRequest,
   RepairResult,
+  WorkerSummary,
 } from './services/platform/operations/admin/actorAdmin.js';
+export type { DeployProgress } from './services/platform/operations/admin/deployProgress.js';
 export {
   type BackupConnection,
   type BackupOptions,
@@ -133,10 +133,10 @@ export {
   type BackupHeader,
 } from './services/platform/operations/backup/backupFormat.js';
 export { boundMembers } from './services/platform/sharding/shardable/delegateMembers.js';
-export type { ShardHolder } from './services/platform/sharding/shardable/shardable.js';
 export {
   type Shardable,
   ShardElsewhere,
+  type ShardHolder,
   type ShardObjection,
   type ShardPiece,
 } from './services/platform/sharding/shardable/shardable.js';
@@ -149,12 +149,12 @@ export {
   fromShardReducer,
   type ShardReducer,
 } from './services/platform/sharding/shards/fromShardReducer.js';
+export type { Reconciliation } from './services/platform/sharding/shards/identity/reconcileOwners.js';
 export {
   moveShards,
   type PlanShardsOptions,
   planShards,
   type ShardConnection,
-  shardsAt,
 } from './services/platform/sharding/shards/moveShards.js';
 export type { ShardsEvent } from './services/platform/sharding/shards/planning/nextConfiguration.js';
 export type { ShardNeighbours } from './services/platform/sharding/shards/planning/planExchange.js';
@@ -173,7 +173,7 @@ export {
   type ShardedClientOptions,
   TransactionRefused,
 } from './services/platform/sharding/shards/shardedClient.js';
-export type { OpenMove, ShardStatus } from './services/platform/sharding/shards/shardStatus.js';
+export type { ShardStatus } from './services/platform/sharding/shards/shardStatus.js';
 export type { TransactionCodec } from './services/platform/sharding/transactions/transactionCodec.js';
 export type { DeployConsequence } from './services/replicated/admin/consequences.js';
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
@@ -195,20 +195,26 @@ export type {
 } from './services/replicated/client/replicatedLogic.js';
 export type { ResultOptions } from './services/replicated/client/resultCall.js';
 export type { HistoryOptions } from './services/replicated/log/applying/historyRecorder.js';
+export type {
+  InstanceResult,
+  InstanceView,
+} from './services/replicated/model/state/instanceCommand.js';
 export type { InstanceCounts } from './services/replicated/reads/listing/scanInstances.js';
 export {
+  type ActorCommand,
+  type ActorQuery,
   type InstancePage,
   type ListedInstance,
   type ListOptions,
+  type ListOptionsOf,
   type Replicated,
   type ReplicateOptions,
   replicate,
 } from './services/replicated/replicate.js';
-export { random } from './services/replicated/sandbox/stepContext.js';
+export { now, random } from './services/replicated/sandbox/stepContext.js';
 export {
   type ActivityCall,
   type ActivityOptions,
-  type ActivityWork,
   activity,
   type InstanceCall,
   type ProgressCall,
@@ -227,13 +233,14 @@ export {
   sendToInstance,
   type UndeliveredEvent,
 } from './services/replicated/step/messages/sendToInstance.js';
-export { NotReplicable } from './services/replicated/step/validation/notReplicable.js';
+export {
+  type Finding,
+  NotReplicable,
+} from './services/replicated/step/validation/notReplicable.js';
 export {
   type InstanceOf,
+  type LogicOf,
   type LogicWithInput,
-  replicateStrict,
-  type StrictListOptions,
-  type StrictOptions,
-  type StrictReplicated,
+  type TypedSendToInstance,
   typedSendToInstance,
 } from './services/replicated/strictTypes.js';

@@ -30,13 +30,13 @@ export interface JoinOptions {
 }
 
 /** Options for {@link bootstrapServer}. */
-export interface FoundOptions extends JoinOptions {
+export interface BootstrapOptions extends JoinOptions {
   /** The addresses of all initial members by id, including this server. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
 /** `joinServer` takes them too, so that one object can describe any member. */
-const knownFoundOptions: KnownOptions<FoundOptions> = {
+const knownBootstrapOptions: KnownOptions<BootstrapOptions> = {
   servers: true,
   id: true,
   cluster: true,
@@ -51,8 +51,8 @@ const knownFoundOptions: KnownOptions<FoundOptions> = {
  * member that has joined, for which only `id` and `cluster` are compared. Any other initialized
  * store, including one that still waits to join, is rejected with RAFT_WRONG_CLUSTER.
  */
-export async function bootstrapServer(options: FoundOptions): Promise<void> {
-  assertKnownOptions('bootstrapServer', options, knownFoundOptions);
+export async function bootstrapServer(options: BootstrapOptions): Promise<void> {
+  assertKnownOptions('bootstrapServer', options, knownBootstrapOptions);
   const { id, cluster, servers, store, random = systemRandom() } = options;
   const fingerprint = bootstrapFingerprint(Object.keys(servers));
   return initializeStore(options, {
@@ -86,7 +86,7 @@ export async function bootstrapServer(options: FoundOptions): Promise<void> {
  * ```
  */
 export async function joinServer(options: JoinOptions): Promise<void> {
-  assertKnownOptions('joinServer', options, knownFoundOptions);
+  assertKnownOptions('joinServer', options, knownBootstrapOptions);
   const { id, cluster, store, random = systemRandom() } = options;
   return initializeStore(options, {
     matchesExisting: ({ identity }) => identity!.founding === undefined,

@@ -46,8 +46,8 @@ import type { Transport } from './transport/transport.js';
 import type { WatchLimits } from './transport/watches.js';
 
 export {
+  type BootstrapOptions,
   bootstrapServer,
-  type FoundOptions,
   type JoinOptions,
   joinServer,
 } from './bootstrap.js';

@@ -20,6 +20,9 @@ const secretNames = new Set([
   'previous-secret',
 ]);
 
+/** Other words for an option, which no similarity of letters would find. */
+const synonyms = new Map([['FOUND', 'BOOTSTRAP']]);
+
 const booleanValues = new Map([
   ...['1', 'true', 'yes', 'on'].map((text) => [text, true] as const),
   ...['0', 'false', 'no', 'off'].map((text) => [text, false] as const),
@@ -82,6 +85,7 @@ function unknownVariablesOf(
     if (text === '' || isServiceLink(name, text)) return [];
     const suffix = name.slice(prefix.length).toUpperCase();
     const nearest =
+      synonyms.get(suffix) ??
       nearestName(suffix, suffixes) ??
       suffixes.find((other) => other.startsWith(`${suffix}_`) || suffix.startsWith(`${other}_`));
     return { name, nearest: nearest && `${prefix}${nearest}` };

@@ -69,12 +69,15 @@ describe('the program', () => {
     ]);
   });
 
-  it('takes the admin port by either name, and prefers a flag to a variable', async () => {
+  it('takes the admin port with --machines, and the Redis port without', async () => {
     onTestFinished(() => void vi.unstubAllEnvs());
-    const serve = (args: string) => run(...`serve --id s1 --data d --machines m${args}`.split(' '));
-    for (const flag of [' --admin', ' --redis']) {
-      const ends = ['=h:1', '-without-password', '-tls-cert=c', '-tls-key=k', '-tls-client-ca=a'];
-      expect((await serve(flag + ends.join(flag))).actionArgs).toMatchObject([
+    const serve = (args: string) => run(...`serve --id s1 --data d${args}`.split(' '));
+    const ends = ['=h:1', '-without-password', '-tls-cert=c', '-tls-key=k', '-tls-client-ca=a'];
+    for (const [kind, right, wrong] of [
+      [' --machines=m', ' --admin', ' --redis'],
+      ['', ' --redis', ' --admin'],
+    ] as const) {
+      expect((await serve(kind + right + ends.join(right))).actionArgs).toMatchObject([
         {
           redis: { host: 'h', port: 1 },
           redisWithoutPassword: true,
@@ -83,22 +86,28 @@ describe('the program', () => {
           redisTlsClientCa: 'a',
         },
       ]);
+      for (const end of ends)
+        expect((await serve(kind + wrong + end)).printed).toContain(`takes${right}`);
     }
-    expect((await serve(' --admin=h:1 --redis=h:2')).printed).toContain('either --admin or');
-    expect((await serve(' --admin-tls-cert=c')).printed).toContain('and --admin-tls-key');
+    const actors = (args = '') => serve(` --machines=m${args}`);
+    expect((await actors(' --admin-tls-cert=c')).printed).toContain('and --admin-tls-key');
     vi.stubEnv('RAFTCHART_REDIS', 'h:3');
+    expect((await actors()).printed).toContain('RAFTCHART_ADMIN in place of RAFTCHART_REDIS');
     vi.stubEnv('RAFTCHART_ADMIN', 'h:4');
-    for (const [args, port] of Object.entries({ ' --admin=h:1': 1, ' --redis=h:2': 2, '': 4 }))
-      expect((await serve(args)).actionArgs).toMatchObject([{ redis: { port } }]);
+    expect((await serve('')).actionArgs).toMatchObject([{ redis: { port: 3 } }]);
+    expect((await actors()).actionArgs).toMatchObject([{ redis: { port: 4 } }]);
+    expect((await actors(' --admin=h:1')).actionArgs).toMatchObject([{ redis: { port: 1 } }]);
   });
 
-  it.each(['--bootstrap', '--found'])('bootstraps a server with %s', async (flag) => {
-    const serve = (args: string) => run(...`serve --id s1 --data d ${flag} ${args}`.split(' '));
+  it('bootstraps a server with --bootstrap', async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const serve = (args: string) => run(...`serve --id s1 --data d --bootstrap ${args}`.split(' '));
     const { actionArgs } = await serve('--servers s1=h:1 --groups 2');
     expect(actionArgs?.[0]).toMatchObject({ bootstrap: true, groups: 2 });
     expect((await serve('--listen h:1')).printed).toContain('--bootstrap needs --servers');
     expect((await serve('--listen h:1 --join h:2')).printed).toContain('cannot be used with');
-    expect((await serve('--help')).printed).toMatch(/--found +alias of --bootstrap/u);
+    vi.stubEnv('RAFTCHART_FOUND', 'true');
+    expect((await serve('--servers s1=h:1')).printed).toContain('mean RAFTCHART_BOOTSTRAP?');
   });
 
   it('serves as a joining server, or with the members stored in the folder', async () => {

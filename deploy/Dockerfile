@@ -19,6 +19,7 @@ ENV NODE_ENV=production \
     NODE_OPTIONS=--max-semi-space-size=32 \
     RAFTCHART_DATA=/data/server \
     RAFTCHART_REDIS=0.0.0.0:7001 \
+    RAFTCHART_ADMIN=0.0.0.0:7001 \
     RAFTCHART_LISTEN=0.0.0.0:7101 \
     RAFTCHART_HTTP=0.0.0.0:7201
 VOLUME /data

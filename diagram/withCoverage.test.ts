@@ -5,7 +5,7 @@ import { chartOf, statesOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
 import { toDot } from './formats/toDot.js';
 import { toMermaid } from './formats/toMermaid.js';
-import { type Coverage, withCoverage, withUntaken } from './withCoverage.js';
+import { type TransitionCounts, withCoverage, withUntaken } from './withCoverage.js';
 
 const states = {
   a: { on: { go: [{ guard: 'isUp', target: 'b' }, {}] } },
@@ -50,7 +50,7 @@ describe('the coverage of states that share a name', () => {
   });
   const regions = { up: region('upload'), down: region('download') };
   const files = createMachine({ id: 'files', type: 'parallel', states: regions });
-  const takenWith = (counts: Coverage) =>
+  const takenWith = (counts: TransitionCounts) =>
     statesOf(withCoverage(chartOf(files), counts)).flatMap(({ transitions }) =>
       transitions.map(({ taken }) => taken),
     );

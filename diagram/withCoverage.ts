@@ -2,13 +2,13 @@
 import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
 
 /** How often each transition was taken, by name (`leader: persisted line 1`). Absent means 0. */
-export type Coverage = Readonly<Record<string, number>>;
+export type TransitionCounts = Readonly<Record<string, number>>;
 
 /**
  * Returns the chart with a count on each transition. Counts for other charts are ignored. A name
  * may start with a state's key instead of its id, if that identifies one transition.
  */
-export function withCoverage(chart: Chart, counts: Coverage): Chart {
+export function withCoverage(chart: Chart, counts: TransitionCounts): Chart {
   const namesOf = coverageNames(chart);
   return withTakenCounts(chart, (transition) => {
     const name = namesOf.get(transition)!.find((candidate) => Object.hasOwn(counts, candidate));

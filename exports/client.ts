@@ -3,11 +3,16 @@
  * `raftchart` export the same objects.
  */
 
-export { RaftError, type RaftErrorCode } from '../actors/raftError.js';
+export type { CallOptions, WatchOptions } from '../actors/client/asyncClient.js';
+export { RaftError, type RaftErrorCode, type RejectionReason } from '../actors/raftError.js';
+export type { ReadOptions } from '../actors/server.js';
+export type { Clock } from '../actors/time/clock.js';
 export { tlsFiles } from '../actors/transport/tcp/nodeTls.js';
-export type {
-  ConnectedClient,
-  MachinesClient,
-} from '../services/replicated/server/client/machinesClient.js';
+export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
+export type { OutcomeType } from '../machines/state/outcome.js';
+export type { FeedPage } from '../services/replicated/client/feedTypes.js';
+export type { ReplicatedLogic } from '../services/replicated/client/replicatedLogic.js';
+export type { InstanceCounts } from '../services/replicated/reads/listing/scanInstances.js';
+export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
 export { connect } from '../services/replicated/server/client/nodeConnect.js';
 export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';

@@ -3,18 +3,32 @@
  * TCP with TLS, metrics and logs. It also exports `connect` of `raftchart/client`, with its types.
  */
 
+export type { CallOptions, WatchOptions } from '../actors/client/asyncClient.js';
 export {
   type DiagnosticsMessage,
   eventsChannelName,
   publishEvents,
 } from '../actors/observing/nodeDiagnostics.js';
+export type { Status } from '../actors/observing/status.js';
+export type { ReadOptions } from '../actors/server.js';
+export type { LogStore, PurgeProgress } from '../actors/store/logStore.js';
 export { directoryStore } from '../actors/store/nodeDirectoryStore.js';
+export type { ProgressNote } from '../actors/store/progressNote.js';
+export type { Clock } from '../actors/time/clock.js';
 export type { TcpClientOptions } from '../actors/transport/tcp/nodeTcpClient.js';
 export { type TcpClientPort, tcpClientPort } from '../actors/transport/tcp/nodeTcpClientPort.js';
 export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
+export type {
+  Forwarded,
+  ForwardStream,
+  Transport,
+  TransportNotice,
+  TransportStatistics,
+} from '../actors/transport/transport.js';
+export type { Message } from '../machines/state/messages.js';
 export {
   type BackupFileOptions,
   backupToFile,
@@ -36,10 +50,10 @@ export {
 } from '../services/platform/operations/monitoring/nodeMonitoringHandler.js';
 export type { Monitorable } from '../services/platform/operations/monitoring/source.js';
 export { aclFile } from '../services/platform/redis/nodeAclFile.js';
-export type {
-  ConnectedClient,
-  MachinesClient,
-} from '../services/replicated/server/client/machinesClient.js';
+export type { FeedPage } from '../services/replicated/client/feedTypes.js';
+export type { ReplicatedLogic } from '../services/replicated/client/replicatedLogic.js';
+export type { InstanceCounts } from '../services/replicated/reads/listing/scanInstances.js';
+export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
 export { connect } from '../services/replicated/server/client/nodeConnect.js';
 export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';
 export {

@@ -8,13 +8,18 @@
  * 'printer'))`. The instance is also XState actor logic, so `createActor` can watch it.
  */
 
-export { ownerOf, type ShardRange } from '../services/platform/sharding/shardable/shardRanges.js';
+export {
+  ownerOf,
+  type ShardRange,
+  type Shards,
+} from '../services/platform/sharding/shardable/shardRanges.js';
 export type { ShardsEvent } from '../services/platform/sharding/shards/planning/nextConfiguration.js';
 export {
   type ShardsContext,
   shards,
 } from '../services/platform/sharding/shards/planning/shardController.js';
 export type { ShardConfiguration } from '../services/platform/sharding/shards/shardConfiguration.js';
+export type { ShardStatus } from '../services/platform/sharding/shards/shardStatus.js';
 export {
   type AcquireOptions,
   acquire,
@@ -23,7 +28,7 @@ export {
   type SemaphoreLogic,
   tryAcquire,
 } from '../services/replicated/recipes/acquire.js';
-export { type Claim, claimLimits } from '../services/replicated/recipes/claim.js';
+export type { Claim } from '../services/replicated/recipes/claim.js';
 export { type Counter, counter, counterOf } from '../services/replicated/recipes/counter.js';
 export {
   type Cron,
@@ -52,7 +57,6 @@ export {
   type ReplicatedMap,
 } from '../services/replicated/recipes/map.js';
 export {
-  itemsMax,
   type Queue,
   type QueueContext,
   type QueueEvent,
@@ -68,13 +72,13 @@ export {
 } from '../services/replicated/recipes/queueClient.js';
 export type { OwnerOptions } from '../services/replicated/recipes/recipeClient.js';
 export {
+  type CronCall,
   type CronLogic,
+  type CronSchedule,
   every,
-  type Run,
   type RunCronOptions,
   runCron,
   runnerOf,
-  type Schedule,
   type Work,
 } from '../services/replicated/recipes/runCron.js';
 export {
@@ -85,10 +89,8 @@ export {
   type SemaphoreEvent,
   semaphore,
   type Waiter,
-  waitersMax,
 } from '../services/replicated/recipes/semaphore.js';
 export {
   type ShardController,
   shardsOf,
 } from '../services/replicated/recipes/shardControllerClient.js';
-export type { ElectionOffice as Office } from './deprecated.js';

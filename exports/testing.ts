@@ -3,6 +3,11 @@
  * It also exports all of `raftchart/testing/charts`. Works with any test runner.
  */
 
+export type { RaftEvent } from '../actors/observing/raftEvents.js';
+export type { OutboundRpc, Rpc } from '../actors/observing/rpcs.js';
+export type { Stream } from '../actors/observing/stream.js';
+export type { Clock } from '../actors/time/clock.js';
+export type { Violation } from '../sim/law.js';
 export {
   createTestCluster,
   type TestCluster,

@@ -3,9 +3,18 @@
  * server nor the simulator. Works with any test runner.
  */
 
-export { type CheckChartOptions, checkChart } from '../testing/charts/checkChart.js';
+export {
+  type ChartVerdict,
+  type CheckChartOptions,
+  type Counterexample,
+  checkChart,
+} from '../testing/charts/checkChart.js';
 export { type Coverage, coverageText } from '../testing/charts/coverage.js';
-export { createTestMachine, createTestModel } from '../testing/charts/createTestModel.js';
+export {
+  type CheckedModel,
+  createTestMachine,
+  createTestModel,
+} from '../testing/charts/createTestModel.js';
 export { toChild } from '../testing/charts/model/actorTreeModel.js';
 export type { ChildrenOptions } from '../testing/charts/model/createModel.js';
 export { PathFailed } from '../testing/charts/pathFailedError.js';

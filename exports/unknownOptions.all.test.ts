@@ -10,6 +10,9 @@ import { memoryNetwork } from '../actors/transport/memoryTransport.js';
 import { backup, restoreServer } from '../services/platform/operations/backup/backup.js';
 import { moveShards, planShards } from '../services/platform/sharding/shards/moveShards.js';
 import { sharded } from '../services/platform/sharding/shards/sharded.js';
+import { futuresOf } from '../sim/analysis/forkAnalysis.js';
+import { record } from '../sim/recording.js';
+import { spaceTime } from '../sim/spaceTimeDiagram.js';
 import * as diagram from './diagram.js';
 import * as kv from './kv.js';
 import * as mapReduceNode from './mapReduceNode.js';
@@ -35,17 +38,15 @@ const functions: readonly (readonly ((...args: any[]) => unknown)[])[] = [
     node.tcpClientPort,
     node.tcpTransport,
     node.tlsFiles,
-    kv.foundKvServer,
     kv.kvServer,
     sim.explore,
     sim.film,
-    sim.record,
+    record,
     sim.simulate,
     sim.simulateGroups,
     properties.assertActorLaws,
     properties.assertLaws,
     properties.assertProtocol,
-    properties.assertRaft,
     properties.assertRaftAsync,
     properties.assertShardLaws,
     properties.playActors,
@@ -65,7 +66,7 @@ const functions: readonly (readonly ((...args: any[]) => unknown)[])[] = [
     recipes.acquire,
     recipes.followShards,
     recipes.tryAcquire,
-    sim.futuresOf,
+    futuresOf,
     sim.toHtml,
     properties.play,
     testing.checkChart,
@@ -91,7 +92,7 @@ const functions: readonly (readonly ((...args: any[]) => unknown)[])[] = [
     recipes.lead,
     recipes.runCron,
     sim.checkLinearizable,
-    sim.spaceTime,
+    spaceTime,
   ],
 ];
 

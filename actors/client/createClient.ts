@@ -46,20 +46,23 @@ const knownClientOptions: KnownOptions<ClientOptions> = {
  *
  * @example
  * ```ts
- * import { createClient, replicate } from 'raftchart';
- * import { serveMachines, tcpClientPort } from 'raftchart/node';
- * import { createMachine } from 'xstate';
+ * import { bootstrapServer, createClient, createServer, fromReducer } from 'raftchart';
+ * import { directoryStore, tcpClientPort, tcpTransport } from 'raftchart/node';
  *
- * const machines = replicate({ cart: createMachine({}) });
+ * const sum = fromReducer({
+ *   initial: 0,
+ *   apply: (total: number, term: number) => ({ state: total + term, result: total + term }),
+ * });
  * const servers = { s1: '127.0.0.1:7401' };
- * const options = { id: 's1', cluster: 'shop', servers, folder: './clients', bootstrap: true };
- * const server = await serveMachines(machines, options);
+ * const member = { id: 's1', cluster: 'sums', servers, store: directoryStore('./clients') };
+ * await bootstrapServer(member);
+ * const server = createServer({ ...member, stateMachine: sum, transport: tcpTransport() });
+ * await server.start();
  *
  * // In any process:
- * const port = tcpClientPort({ cluster: 'shop', servers: [servers.s1] });
- * const client = createClient<any, any, any, any>({ port });
- * await machines.actor(client, 'cart', 'ann').start();
- * console.log((await machines.count(client)).total); // 1
+ * const port = tcpClientPort({ cluster: 'sums', servers: [servers.s1] });
+ * const client = createClient<number, number>({ port });
+ * console.log(await client.execute(2)); // 2
  * await client.stop();
  * await server.stop();
  * ```

@@ -16,11 +16,11 @@ const query: Forwarded = {
 };
 
 describe('the backpressure of a forwarded query', () => {
-  it.each(['whenWritable', 'whenRoom'])('is what a transport implements as %s', (name) => {
+  it('is what a transport implements as whenWritable', () => {
     const request = {
       ...query,
       waiting: [] as (() => void)[],
-      [name](this: { waiting: (() => void)[] }, run: () => void) {
+      whenWritable(this: { waiting: (() => void)[] }, run: () => void) {
         this.waiting.push(run);
       },
     };
@@ -29,14 +29,7 @@ describe('the backpressure of a forwarded query', () => {
     expect(request.waiting).toEqual([evaluate]);
   });
 
-  it('is the deprecated method of a wrapper that inherits the other one', () => {
-    const calls: string[] = [];
-    const inner: Forwarded = { ...query, whenWritable: () => calls.push('inner') };
-    backpressureOf({ ...inner, whenRoom: () => calls.push('wrapper') })(() => {});
-    expect(calls).toEqual(['wrapper']);
-  });
-
-  it('is absent if a transport implements neither', () => {
+  it('is absent if a transport does not implement it', () => {
     let evaluations = 0;
     backpressureOf(query)(() => evaluations++);
     expect(evaluations).toBe(1);

@@ -124,8 +124,6 @@ export class QueryEvaluator {
 
 /** Returns a request's backpressure hook, or else a hook that calls back immediately. */
 export function backpressureOf(request: Forwarded): Backpressure {
-  // The deprecated name comes first: a wrapper that overrides it may inherit `whenWritable`.
-  if (request.whenRoom !== undefined) return (run) => request.whenRoom!(run);
   return request.whenWritable === undefined ? (run) => run() : (run) => request.whenWritable!(run);
 }
 

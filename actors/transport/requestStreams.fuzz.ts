@@ -279,8 +279,7 @@ export const playBackpressure = onVirtualNode(async (node, dice) => {
   for (let round = 0; round < 2 * count + 4; round++) {
     near!.isCut = round < count && !dice.oneIn(4);
     near!.receiveSoon();
-    for (const it of arrivals.splice(0))
-      it[dice.pick(['whenRoom', 'whenWritable'])]!(() => it.answer(response));
+    for (const it of arrivals.splice(0)) it.whenWritable!(() => it.answer(response));
     await node.sleep(9);
     const rule = 'unread responses are bounded';
     holds(rule, far!.writableLength <= queueBytesMax + result.length + 30);

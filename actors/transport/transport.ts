@@ -183,8 +183,6 @@ export interface Forwarded extends ForwardRequest {
    * may be sent at any time.
    */
   whenWritable?(run: () => void): void;
-  /** @deprecated Use `whenWritable`. If a request has both methods, the server calls this one. */
-  whenRoom?(run: () => void): void;
 }
 
 /** The response to a request. A new session's id is the index of the entry that opened it. */

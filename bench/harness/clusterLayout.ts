@@ -54,9 +54,9 @@ export class ClusterLayout {
     return this.redisPorts.map((port) => `127.0.0.1:${port}`).join();
   }
 
-  /** Returns `--id`, `--data` and `--redis` of a server whose data is below `folder`. */
-  serverArgs(server: ServerIndex, folder: string): string[] {
-    return serverArgs(server, folder, this.servers[server]!.redisPort);
+  /** Returns {@link serverArgs} for a server whose data is below `folder`. */
+  serverArgs(server: ServerIndex, folder: string, flags: readonly string[] = []): string[] {
+    return serverArgs(server, folder, this.servers[server]!.redisPort, flags);
   }
 
   /** Returns a poller. It treats the servers that `isPolled` rejects as down. */
@@ -73,7 +73,17 @@ export function identityArgs(server: ServerIndex, folder: string): string[] {
   return [`--id=${id}`, `--data=${join(folder, id)}`];
 }
 
-/** Returns {@link identityArgs} and `--redis`. */
-export function serverArgs(server: ServerIndex, folder: string, redisPort: number): string[] {
-  return [...identityArgs(server, folder), `--redis=127.0.0.1:${redisPort}`];
+/** Returns {@link identityArgs} and the port for commands, for a server that also gets `flags`. */
+export function serverArgs(
+  server: ServerIndex,
+  folder: string,
+  redisPort: number,
+  flags: readonly string[] = [],
+): string[] {
+  return [...identityArgs(server, folder), `${commandPortFlag(flags)}=127.0.0.1:${redisPort}`];
+}
+
+/** Returns `--admin` if the flags select a server of actors, and otherwise `--redis`. */
+export function commandPortFlag(flags: readonly string[]): string {
+  return flags.some((flag) => flag.startsWith('--machines')) ? '--admin' : '--redis';
 }

@@ -60,7 +60,7 @@ export class RaftchartCluster extends ProcessCluster {
     const id = serverIdOf(server);
     const args = [
       'serve',
-      ...this.#layout.serverArgs(server, this.#folder),
+      ...this.#layout.serverArgs(server, this.#folder, this.extraArgs),
       `--servers=${this.advertisedAddresses.map((it, n) => `${serverIdOf(n)}=${it}`).join()}`,
       ...(this.advertisedAddresses === this.addresses
         ? []

@@ -9,7 +9,7 @@ import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { waitFor } from '../../cli/polling.js';
 import { maxOf } from '../../machines/basics/arrays.js';
 import type { Settings } from '../../machines/state/settings.js';
-import { foundKvServer } from '../../services/platform/host/nodeDataFolder.js';
+import { bootstrapGroupFolder } from '../../services/platform/host/nodeDataFolder.js';
 import type { KvServerOptions } from '../../services/platform/host/serverOptions.js';
 import { withClient } from '../cluster/respLoad.js';
 import { ClusterPoller } from '../harness/clusterPolling.js';
@@ -46,7 +46,7 @@ export class MonitoredServer {
   }
 
   async bootstrap(): Promise<void> {
-    await promisify(foundKvServer)(this.options);
+    await promisify(bootstrapGroupFolder)(this.options);
   }
 
   start(): void {

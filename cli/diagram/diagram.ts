@@ -17,7 +17,7 @@ import { toHtml } from '../../diagram/page/toHtml.js';
 import { subtreeOf, withDepth } from '../../diagram/subtree.js';
 import { partOf } from '../../diagram/topLevelState.js';
 import { withActive } from '../../diagram/withActive.js';
-import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCoverage.js';
+import { type TransitionCounts, withCoverage, withUntaken } from '../../diagram/withCoverage.js';
 import { type InstancesByState, withInstances } from '../../diagram/withInstances.js';
 import { BadInput, parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
@@ -226,9 +226,9 @@ function withCoverageFile({ chart, isSimulated }: DiagramSource, file: string): 
   );
 }
 
-function parseCounts(text: string, fileName: string): Coverage {
+function parseCounts(text: string, fileName: string): TransitionCounts {
   try {
-    return parseJson(text, countsSchema, fileName) as Coverage;
+    return parseJson(text, countsSchema, fileName) as TransitionCounts;
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
     throw badInput(`${error.message}; expected the output of "simulate --json"`, error);
@@ -236,7 +236,7 @@ function parseCounts(text: string, fileName: string): Coverage {
 }
 
 /** Throws if `counts` has entries, but none that names a transition of this chart. */
-function assertCountsMatch(chart: Chart, counts: Coverage, fileName: string): void {
+function assertCountsMatch(chart: Chart, counts: TransitionCounts, fileName: string): void {
   const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
     transitions.map(({ line }) => line),
   );

@@ -1,6 +1,5 @@
 /** `raftchart explore`: searches a small cluster's states for the shortest path to a violation. */
 import process from 'node:process';
-import { situationText } from '../../properties/laws/situationText.js';
 import type { Bounds } from '../../sim/explore/bounds.js';
 import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
 import { badInput } from '../cliError.js';
@@ -56,7 +55,7 @@ function searchSizeLine(exploration: Exploration): string {
 
 function coverageLines({ sometimes }: Exploration): string[] {
   const missed = Object.entries(sometimes).flatMap(([name, count]) => (count === 0 ? name : []));
-  return missed.length === 0 ? [] : [`Never seen: ${missed.map(situationText).join('; ')}.`];
+  return missed.length === 0 ? [] : [`Never seen: ${missed.join('; ')}.`];
 }
 
 /** The initial state and the limits of the search; see {@link Bounds}. */

@@ -5,7 +5,6 @@
  */
 
 import { manyRuns } from '../../properties/laws/requiredSituations.js';
-import { situationText } from '../../properties/laws/situationText.js';
 import type { Campaign } from '../../properties/search/campaign.js';
 import { Digest } from '../../sim/digest.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
@@ -61,7 +60,7 @@ export function checkCoverage({ runs, missed }: Campaign, scope: CampaignScope):
   const isRestricted =
     [servers, faults, schedule].some((option) => option !== undefined) || scope.groups === 1;
   if (runs < manyRuns || missed.length === 0 || isRestricted) return true;
-  const situations = missed.map(situationText).join('; ');
+  const situations = missed.join('; ');
   console.error(`raftchart: ${runs} runs missed required coverage: ${situations}`);
   return false;
 }

@@ -30,8 +30,14 @@ describe('the report of a campaign', () => {
   });
 
   it('rewords situations for people, and keeps their keys in JSON', () => {
-    const sometimes = { 'a client moved': 1, 'a successor was told': 0 };
-    const campaign = campaignWith({ sometimes, missed: ['a successor was told'] });
+    const sometimes = {
+      'a client switched to another server': 1,
+      'a leader sent TimeoutNow to its successor': 0,
+    };
+    const campaign = campaignWith({
+      sometimes,
+      missed: ['a leader sent TimeoutNow to its successor'],
+    });
     const text = campaignLines(campaign, 1).join('\n');
     expect(text).toContain('a client switched to another server');
     expect(text).toContain('Never seen:\n  a leader sent TimeoutNow to its successor');

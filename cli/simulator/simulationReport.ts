@@ -1,6 +1,5 @@
 /** Formats the results of `simulate` and `replay`, as text and as JSON. */
 
-import { situationText } from '../../properties/laws/situationText.js';
 import { unreachable } from '../../properties/laws/unreachableTransitions.js';
 import type { Campaign, Case, Failure } from '../../properties/search/campaign.js';
 import type { Violation } from '../../sim/law.js';
@@ -112,9 +111,7 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
       : [`Faults that never had an effect: ${ineffectiveFaults.join(', ')}`]),
     '',
     ...coverageTable(campaign),
-    ...(missed.length === 0
-      ? []
-      : ['Never seen:', ...missed.map((name) => `  ${situationText(name)}`)]),
+    ...(missed.length === 0 ? [] : ['Never seen:', ...missed.map((name) => `  ${name}`)]),
     '',
     ...transitionLines(campaign.transitions),
     `Undecided histories: ${formatNumber(broken[undecidedLawName] ?? 0)}`,
@@ -152,7 +149,7 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
  */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
   const seenSituations = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
-  const rows = seenSituations.map(([name, count]) => [situationText(name), formatNumber(count)]);
+  const rows = seenSituations.map(([name, count]) => [name, formatNumber(count)]);
   return countTable(['SITUATION', 'TIMES'], rows);
 }
 

@@ -23,7 +23,8 @@ export async function machineCluster({ folder }: TempWorkspace, groups: number, 
   const serve = (n: number, start: Start, ...flags: string[]) => {
     const { main = mainPath, module = 'machines.js', env } = start;
     const listeners = [`--web=127.0.0.1:${ports[n]}`, `--http=127.0.0.1:${ports[3 + n]}`];
-    const args = ['serve', ...layout.serverArgs(n, 'data'), `--machines=${module}`, ...listeners];
+    const service = [`--machines=${module}`, ...listeners];
+    const args = ['serve', ...layout.serverArgs(n, 'data', service), ...service];
     runs[n] = new CommandRun(folder, [...args, ...flags], [process.execPath, main], env);
   };
   const http = (n: number, path: string, body?: object) =>

@@ -65,7 +65,10 @@ export class Processes {
   }
 
   serve(number: number, ...args: readonly string[]): CommandRun {
-    const options = [...this.#layout.serverArgs(number, this.#folder), '--election-timeout-ms=700'];
+    const options = [
+      ...this.#layout.serverArgs(number, this.#folder, args),
+      '--election-timeout-ms=700',
+    ];
     this.runs[number] = this.#workspace.run('serve', ...options, ...args);
     return this.runs[number];
   }

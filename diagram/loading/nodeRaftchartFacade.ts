@@ -9,7 +9,7 @@ type Values = Readonly<Record<string, unknown>>;
 const machinesByResult = new WeakMap<object, Values>();
 
 export function raftchartFacade(exports: Values): Values {
-  return { ...exports, replicate, replicateStrict: replicate };
+  return { ...exports, replicate };
 }
 
 /** The real function validates machines by starting them, and adds nothing to a chart. */

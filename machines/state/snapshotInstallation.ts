@@ -101,7 +101,7 @@ type InstallationEvent =
   | { readonly type: 'snapshotStored' }
   | { readonly type: 'snapshotFailed' };
 
-interface InstallationContext {
+export interface InstallationContext {
   readonly installation: Installation | undefined;
 }
 

@@ -61,7 +61,7 @@ describe('Leader Append-Only', () => {
     const run = new ScriptedRun(leaderAppendOnly);
     run.becomes('a', leading);
     expect(run.becomes('a', { log: [1, 2, 3, 3] })).toBeUndefined();
-    expect(run.watch.sometimes).toEqual({ 'a leader appended': 1 });
+    expect(run.watch.sometimes).toEqual({ 'a leader appended an entry': 1 });
     run.becomes('a', { role: 'follower', term: 4 });
     expect(run.becomes('a', { log: [1, 2] })).toBeUndefined();
   });
@@ -104,7 +104,7 @@ describe('Log Matching', () => {
     expect(run.starts('b', { log: [1, 1, 3] })).toBeUndefined();
     expect(run.watch.sometimes).toEqual({
       'an entry was in two logs': 6,
-      'a suffix was overwritten': 1,
+      'the end of a log was overwritten': 1,
     });
   });
 });
@@ -196,7 +196,7 @@ describe('State Machine Safety', () => {
     expect(run.installs('c', logBase(2, 1))).toBeUndefined();
     expect(run.applies('c', entry(3, 1))).toBeUndefined();
     expect(run.watch.sometimes).toEqual({
-      'a server began from a snapshot': 1,
+      'a server started from a snapshot': 1,
       'a snapshot was installed': 1,
       'an entry was applied by two servers': 2,
     });

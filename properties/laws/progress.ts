@@ -12,7 +12,7 @@ export const progress: Law = {
   name: 'Progress',
   sentence: 'An undisturbed majority commits a new entry within a few election timeouts.',
   watch() {
-    const sometimes = { 'the cluster was left alone, and went on': 0 };
+    const sometimes = { 'the cluster made progress after the faults': 0 };
     return {
       sometimes,
       stalled: (_, ms) =>
@@ -25,7 +25,7 @@ export const progress: Law = {
           : undefined,
       leftAlone(tookMs) {
         if (tookMs === undefined) return 'nothing was committed';
-        sometimes['the cluster was left alone, and went on']++;
+        sometimes['the cluster made progress after the faults']++;
         return undefined;
       },
     };

@@ -61,11 +61,13 @@ describe('sightings of elections', () => {
     const run = new ScriptedDiskRun(electionSituations);
     run.steps('a', { currentTerm: 2, log: logOf(1, 2) });
     run.steps('a', {}, { ...request, lastLogIndex: 5, lastLogTerm: 1 });
-    expect(nonZeroCounts(run)).toEqual({ 'a vote was refused for an older log': 1 });
+    expect(nonZeroCounts(run)).toEqual({
+      'a vote was refused because the candidate’s log was behind': 1,
+    });
     const repeated = { ...request, lastLogIndex: 2, lastLogTerm: 2 };
     run.steps('a', { votedFor: 'c' }, repeated);
     run.steps('a', {}, repeated);
-    expect(nonZeroCounts(run)['a vote was asked for again, and given again']).toBe(1);
+    expect(nonZeroCounts(run)['a repeated vote request was granted again']).toBe(1);
   });
 
   it('count candidates that yield to a leader, and stale leaders', () => {
@@ -80,11 +82,11 @@ describe('sightings of elections', () => {
     run.steps('c', {}, append(2));
     run.becomes('b', 'follower').steps('b', { leadership: undefined }, heartbeat);
     expect(nonZeroCounts(run)).toEqual({
-      'a candidate stepped back for a leader of its term': 1,
-      'a pre-candidate stepped back for a leader': 1,
-      'two leaders were at work in different terms': 1,
+      'a candidate yielded to the leader of its term': 1,
+      'a pre-candidate yielded to a leader': 1,
+      'two leaders of different terms were active at once': 1,
       'a leader of an older term was rejected': 1,
-      'a leader that no quorum answered stepped down': 1,
+      'a leader stepped down after losing its quorum': 1,
     });
   });
 });
@@ -119,7 +121,7 @@ describe('sightings of logs', () => {
     run.steps('a', {}, append(1, { entries: entriesAfter(0, [1, 1, 1]) }));
     expect(nonZeroCounts(run)).toEqual({});
     run.steps('a', {}, append(1, { entries: entriesAfter(0, [1]) }));
-    expect(nonZeroCounts(run)).toEqual({ 'a late duplicate carried what its follower had': 1 });
+    expect(nonZeroCounts(run)).toEqual({ 'a follower received entries that it already had': 1 });
   });
 
   it('count situations during and after a snapshot transfer', () => {
@@ -136,8 +138,8 @@ describe('sightings of logs', () => {
     run.steps('b', {}, taken);
     expect(nonZeroCounts(run)).toEqual({
       'commands were committed while a snapshot was installed': 1,
-      'the installation of a snapshot began anew': 1,
-      'a snapshot was taken of what a snapshot had brought': 1,
+      'the installation of a snapshot restarted': 1,
+      'a server took a snapshot after restoring one': 1,
     });
   });
 });
@@ -162,9 +164,9 @@ describe('sightings of reads and transfers', () => {
     run.steps('a', { leadership: leading(reading) }, request);
     run.steps('a', { leadership: undefined });
     expect(nonZeroCounts(run)).toEqual({
-      'a lease answered a read': 1,
+      'a read was served under a lease': 1,
       'a read came before the no-op was committed': 1,
-      'a round of answers confirmed a read': 1,
+      'a round of heartbeats confirmed a read': 1,
       'a leader was deposed with reads in flight': 1,
     });
   });
@@ -176,9 +178,9 @@ describe('sightings of reads and transfers', () => {
     run.steps('b', { currentTerm: 2 }, { type: 'TimeoutNowRequest', from: 'a', atMs: 0, term: 1 });
     run.steps('b', { leadership: leading() });
     expect(nonZeroCounts(run)).toEqual({
-      'a leader whose disk does not serve handed over': 1,
-      'a transfer was given up': 1,
-      'a transfer succeeded': 1,
+      'a leader with a faulty disk transferred leadership': 1,
+      'a leadership transfer was aborted': 1,
+      'a leadership transfer succeeded': 1,
     });
   });
 });

@@ -18,12 +18,12 @@ export const leadershipSituations: Law = {
 class LeadershipSituations implements Watch {
   readonly sometimes = {
     'a leader was deposed with reads in flight': 0,
-    'a lease answered a read': 0,
-    'a round of answers confirmed a read': 0,
+    'a read was served under a lease': 0,
+    'a round of heartbeats confirmed a read': 0,
     'a read came before the no-op was committed': 0,
-    'a transfer succeeded': 0,
-    'a transfer was given up': 0,
-    'a leader whose disk does not serve handed over': 0,
+    'a leadership transfer succeeded': 0,
+    'a leadership transfer was aborted': 0,
+    'a leader with a faulty disk transferred leadership': 0,
   };
   /** For each server, the term of the election that it started because of a TimeoutNow. */
   readonly #transferTerms = new Map<ServerId, number>();
@@ -37,7 +37,8 @@ class LeadershipSituations implements Watch {
       return;
     }
     if (previous === undefined) {
-      if (this.#transferTerms.get(server) === currentTerm) sometimes['a transfer succeeded']++;
+      if (this.#transferTerms.get(server) === currentTerm)
+        sometimes['a leadership transfer succeeded']++;
       return;
     }
     if (current === undefined) {
@@ -45,18 +46,19 @@ class LeadershipSituations implements Watch {
       return;
     }
     if (previous.transfer !== current.transfer) {
-      if (current.transfer === undefined) sometimes['a transfer was given up']++;
+      if (current.transfer === undefined) sometimes['a leadership transfer was aborted']++;
       else if (previous.transfer === undefined && disk !== 'ok') {
-        sometimes['a leader whose disk does not serve handed over']++;
+        sometimes['a leader with a faulty disk transferred leadership']++;
       }
     }
     if (event?.type === 'ReadRequest') {
       if (commitIndex < current.noOpIndex)
         sometimes['a read came before the no-op was committed']++;
       const isConfirmed = effects.some(({ type }) => type === 'confirmReads');
-      if (isConfirmed && current.round === previous.round) sometimes['a lease answered a read']++;
+      if (isConfirmed && current.round === previous.round)
+        sometimes['a read was served under a lease']++;
     } else if (current.reads.length < previous.reads.length) {
-      sometimes['a round of answers confirmed a read']++;
+      sometimes['a round of heartbeats confirmed a read']++;
     }
   }
 }
@@ -71,10 +73,10 @@ class LogSituations implements Watch {
   readonly sometimes = {
     'entries of an earlier term were committed by a later leader': 0,
     'a conflict hint skipped a term': 0,
-    'a late duplicate carried what its follower had': 0,
+    'a follower received entries that it already had': 0,
     'commands were committed while a snapshot was installed': 0,
-    'the installation of a snapshot began anew': 0,
-    'a snapshot was taken of what a snapshot had brought': 0,
+    'the installation of a snapshot restarted': 0,
+    'a server took a snapshot after restoring one': 0,
   };
   #commitIndex = 0;
   /** The cluster's commit index when each server began to receive a snapshot. */
@@ -136,7 +138,7 @@ class LogSituations implements Watch {
       return;
     const { index, term: lastTerm } = entries.at(-1)!;
     if (current.log.termAt(index) === lastTerm && index < current.log.lastIndex) {
-      this.sometimes['a late duplicate carried what its follower had']++;
+      this.sometimes['a follower received entries that it already had']++;
     }
   }
 
@@ -149,7 +151,7 @@ class LogSituations implements Watch {
     if (offset !== 0 || previous.installation === current.installation) return;
     this.#commitIndexAtInstall.set(server, this.#commitIndex);
     if (previous.installation !== undefined)
-      this.sometimes['the installation of a snapshot began anew']++;
+      this.sometimes['the installation of a snapshot restarted']++;
   }
 
   #onSnapshotStored(server: ServerId, { effects }: ServerStep): undefined {
@@ -164,7 +166,7 @@ class LogSituations implements Watch {
   #onSnapshotTaken(server: ServerId, { snapshot }: EventOf<'snapshotTaken'>): undefined {
     const restoredIndex = this.#restoredIndexes.get(server) ?? 0;
     if (restoredIndex > 0 && snapshot.base.index > restoredIndex) {
-      this.sometimes['a snapshot was taken of what a snapshot had brought']++;
+      this.sometimes['a server took a snapshot after restoring one']++;
     }
   }
 }
@@ -178,13 +180,13 @@ export const electionSituations: Law = {
 class ElectionSituations implements Watch {
   readonly sometimes = {
     'votes were split, and nobody was elected': 0,
-    'a vote was refused for an older log': 0,
-    'a vote was asked for again, and given again': 0,
-    'a candidate stepped back for a leader of its term': 0,
-    'a pre-candidate stepped back for a leader': 0,
-    'two leaders were at work in different terms': 0,
+    'a vote was refused because the candidate’s log was behind': 0,
+    'a repeated vote request was granted again': 0,
+    'a candidate yielded to the leader of its term': 0,
+    'a pre-candidate yielded to a leader': 0,
+    'two leaders of different terms were active at once': 0,
     'a leader of an older term was rejected': 0,
-    'a leader that no quorum answered stepped down': 0,
+    'a leader stepped down after losing its quorum': 0,
   };
   /** The servers that were candidates, by term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
@@ -215,14 +217,14 @@ class ElectionSituations implements Watch {
       sometimes['votes were split, and nobody was elected']++;
     }
     if (previous === 'candidate' && current === 'follower' && isSameTerm && !isTimeout) {
-      sometimes['a candidate stepped back for a leader of its term']++;
+      sometimes['a candidate yielded to the leader of its term']++;
     }
     const isFromLeader = event?.type === 'AppendEntriesRequest';
     if (previous === 'preCandidate' && current === 'follower' && isFromLeader) {
-      sometimes['a pre-candidate stepped back for a leader']++;
+      sometimes['a pre-candidate yielded to a leader']++;
     }
     if (previous === 'leader' && current === 'follower' && event?.type === 'timer.heartbeat') {
-      sometimes['a leader that no quorum answered stepped down']++;
+      sometimes['a leader stepped down after losing its quorum']++;
     }
   }
 
@@ -241,7 +243,8 @@ class ElectionSituations implements Watch {
       this.#newestLeaderTerm = term;
       return;
     }
-    if (term !== this.#deposedTerm) this.sometimes['two leaders were at work in different terms']++;
+    if (term !== this.#deposedTerm)
+      this.sometimes['two leaders of different terms were active at once']++;
     this.#deposedTerm = term;
   }
 
@@ -256,10 +259,10 @@ class ElectionSituations implements Watch {
     const isOlder =
       lastLogTerm < log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex < log.lastIndex);
     if (isOlder && current.votedFor === undefined) {
-      this.sometimes['a vote was refused for an older log']++;
+      this.sometimes['a vote was refused because the candidate’s log was behind']++;
     }
     if (previous.votedFor === from && previous.currentTerm === term) {
-      this.sometimes['a vote was asked for again, and given again']++;
+      this.sometimes['a repeated vote request was granted again']++;
     }
   }
 }

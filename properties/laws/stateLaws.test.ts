@@ -31,7 +31,9 @@ describe('Equal State', () => {
     const run = new ScriptedRun(equalState);
     const object = () => ({ type: 'done', index: 1, value: { total: 1 } }) as const;
     for (const id of ['a', 'b']) expect(run.applies(id, entry(1, 1), object())).toBeUndefined();
-    expect(run.watch.sometimes).toMatchObject({ 'an entry was answered by two servers': 1 });
+    expect(run.watch.sometimes).toMatchObject({
+      'two servers’ results of an entry were compared': 1,
+    });
   });
 
   it('breaks when two servers have different states after the same entries', () => {
@@ -108,7 +110,7 @@ describe('Monotonic Indexes', () => {
     expect(run.starts('a', { base: logBase(2, 1), commitIndex: 2 })).toBeUndefined();
     expect(run.becomes('a', { log: [1], commitIndex: 3 })).toBeUndefined();
     expect(run.applies('a', entry(3, 1))).toBeUndefined();
-    expect(run.watch.sometimes).toEqual({ 'a server applied more than its snapshot covered': 1 });
+    expect(run.watch.sometimes).toEqual({ 'a server applied entries after its snapshot': 1 });
   });
 });
 

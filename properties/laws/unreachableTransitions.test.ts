@@ -23,7 +23,7 @@ describe('Unreachable Lines', () => {
     const run = started();
     expect(run.steps('a', {}, timeoutNow(3))).toBeUndefined();
     expect(run.steps('a', {}, timeoutNow(2))).toBeUndefined();
-    expect(run.watch.sometimes).toEqual({ 'a server was told to stand in a term that it knew': 2 });
+    expect(run.watch.sometimes).toEqual({ 'TimeoutNow arrived with a known term': 2 });
     expect(run.steps('a', {}, timeoutNow(4))).toMatch(/term 4, but is in term 3/u);
   });
 

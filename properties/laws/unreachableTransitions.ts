@@ -31,7 +31,7 @@ export const unreachableAreNotTaken: Law = {
 };
 
 class UnreachableTransitionsWatch implements Watch {
-  readonly sometimes = { 'a server was told to stand in a term that it knew': 0 };
+  readonly sometimes = { 'TimeoutNow arrived with a known term': 0 };
   /** Servers that may have lost saved state. */
   readonly #damagedServers = new Set<ServerId>();
 
@@ -44,7 +44,7 @@ class UnreachableTransitionsWatch implements Watch {
     switch (event?.type) {
       case 'TimeoutNowRequest':
         if (event.term <= currentTerm) {
-          this.sometimes['a server was told to stand in a term that it knew']++;
+          this.sometimes['TimeoutNow arrived with a known term']++;
           return undefined;
         }
         if (this.#damagedServers.has(server)) return undefined;

@@ -31,21 +31,21 @@ const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {
 
 /** Required situations that never occur without faults. */
 const faultSituations = [
-  'a vote was refused for an older log',
-  'two leaders were at work in different terms',
+  'a vote was refused because the candidate’s log was behind',
+  'two leaders of different terms were active at once',
   'a leader of an older term was rejected',
-  'a leader that no quorum answered stepped down',
+  'a leader stepped down after losing its quorum',
   'a leader was elected after a commit',
-  'a suffix was overwritten',
+  'the end of a log was overwritten',
   'a server restarted',
-  'a crash lost what was written and not synced',
-  'a leader whose disk does not serve handed over',
+  'a crash lost unsynced writes',
+  'a leader with a faulty disk transferred leadership',
   'a leader was deposed with reads in flight',
-  'a successor was told',
-  'a transfer succeeded',
-  'a vote was asked for again, and given again',
+  'a leader sent TimeoutNow to its successor',
+  'a leadership transfer succeeded',
+  'a repeated vote request was granted again',
   'a conflict hint skipped a term',
-  'a leader whose wall clock was behind kept to log time',
+  'a leader’s wall clock was behind the log’s time',
 ] as const;
 
 function finalResult(steps: Generator<Campaign, Campaign, void>): Campaign {
@@ -96,7 +96,7 @@ describe('a kind of fault', () => {
     const busy = { ...faultFree, load: commandsEvery(1_000, 2_000, 2) };
     const keptToLogTime = (windows: Schedule['windows']) =>
       play({ schedule: { ...busy, windows }, seed }).sometimes[
-        'a leader whose wall clock was behind kept to log time'
+        'a leader’s wall clock was behind the log’s time'
       ];
     expect(keptToLogTime([])).toBe(0);
     expect(keptToLogTime([faultAt(1_100, 300, fault)])).toBeGreaterThan(0);

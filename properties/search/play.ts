@@ -37,7 +37,22 @@ const knownPlayOptions: KnownOptions<PlayOptions> = {
   onEvent: true,
 };
 
-/** Plays one case to its end, or to the first violation. */
+/**
+ * Plays one case to its end, or to the first violation.
+ *
+ * @example
+ * ```ts
+ * import { server } from 'raftchart/machines';
+ * import { electionSafety, logMatching, play, stateMachineSafety } from 'raftchart/properties';
+ * import { benign } from 'raftchart/sim';
+ *
+ * const broken = server.provide({ guards: { hasMajority: () => true } });
+ * const laws = [electionSafety, logMatching, stateMachineSafety];
+ * const schedule = { ...benign(5, 2_000), latencyMs: 100 };
+ * const { violations } = play({ schedule, seed: 1 }, { machine: broken as typeof server, laws });
+ * console.log(violations[0]?.law); // Election Safety
+ * ```
+ */
 export function play(testCase: Case, options: PlayOptions = {}): Run {
   assertKnownOptions('play', options, knownPlayOptions);
   const { laws = allLaws, ...machines } = options;

@@ -76,7 +76,6 @@ import { activitiesByKey, chartSetOf } from './step/adapting/skeleton.js';
 import { HostedMachine } from './step/evaluation/hostedMachine.js';
 import {
   type MachineRelease,
-  type Migrate,
   type Migrations,
   type PayloadMigrations,
   publicAddressOf,
@@ -92,6 +91,7 @@ import {
 } from './step/validation/validateMachine.js';
 import { validatePayloads } from './step/validation/validatePayloads.js';
 import { canEnd, type ExplicitCause, observedInput } from './step/workflows.js';
+import type { FieldPath, FilterOf, InstanceOf, LogicOf } from './strictTypes.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 
@@ -109,12 +109,13 @@ export interface ActorQuery<Ms extends MachinesByName> {
   readonly key: string;
 }
 
-export type FieldPath<M extends AnyStateMachine> =
-  `${keyof SnapshotFrom<M>['context'] & string}${'' | `.${string}`}`;
-
-export interface ReplicateOptions<Ms extends MachinesByName> {
+export interface ReplicateOptions<
+  Ms extends MachinesByName,
+  Defaulted extends keyof Ms = keyof Ms,
+  Before extends MachinesByName = any,
+> {
   /** For each machine, a function that supplies input if `start` gave none. Default: `{ key }`. */
-  readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
+  readonly input?: { readonly [K in Defaulted]?: (key: string) => NoInfer<InputFrom<Ms[K]>> };
   /**
    * For each machine, whether an event or a message creates an instance that does not exist. With
    * `false`, it is rejected with the reason `missing`, and only `start` or a parent that invokes
@@ -163,7 +164,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * `upgrade` or `autoUpgrade` switches the log, so the deploy can be rolled back until then.
    * Without it, the log switches once a majority has the new code.
    */
-  readonly before?: Replicated<any>;
+  readonly before?: Replicated<Before>;
   /**
    * With `before`: makes the leader upgrade to this version by itself, once every server of its
    * group has the code and every instance can follow. Default: false.
@@ -171,8 +172,14 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly autoUpgrade?: boolean;
   /** For each renamed machine, its first name, under which its instances remain stored. */
   readonly storedAs?: { readonly [K in keyof Ms]?: string };
-  /** Converts states that earlier machine versions wrote. By default they are used unchanged. */
-  readonly migrate?: Migrate;
+  /**
+   * Converts states that earlier machine versions wrote. By default they are used unchanged.
+   * Without `before`, the old context has the type `any`.
+   */
+  readonly migrate?: (
+    old: NoInfer<InstanceOf<Ms, Before>>,
+    from: number,
+  ) => NoInfer<InstanceOf<Ms>>;
   /**
    * For each machine, converts the events, inputs and outcomes whose meaning this version has
    * changed. Those that it does not list reach this version unchanged.
@@ -219,6 +226,13 @@ export interface ListOptions<Name extends string = string>
   readonly cursor?: string | undefined;
 }
 
+/** {@link ListOptions} with the states and fields of the machines that `K` names. */
+export type ListOptionsOf<Ms extends MachinesByName, K extends keyof Ms & string> = Omit<
+  ListOptions<K>,
+  keyof FilterOf<never>
+> &
+  FilterOf<Ms[K]>;
+
 export type ListedInstance<Ms extends MachinesByName, Name extends keyof Ms = keyof Ms> = {
   [K in Name]: {
     readonly machine: K;
@@ -237,14 +251,17 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
 
 type WorkerSettings = Omit<GroupWorkerOptions, 'releases' | 'logicByKey' | 'onAttemptEnded'>;
 
-/** Creates the Raft state machine. */
-export interface Replicated<Ms extends MachinesByName> {
+/**
+ * Creates the Raft state machine. `Defaulted` names the machines whose `start` needs no input,
+ * because the option `input` has a function for them.
+ */
+export interface Replicated<Ms extends MachinesByName, Defaulted extends keyof Ms = keyof Ms> {
   (
     id?: ServerId,
     surroundings?: Surroundings,
   ): Shardable<ActorCommand<Ms>, InstanceResult, ActorQuery<Ms>, InstanceView | undefined>;
   /** The machines, for the compiler only. It is undefined at run time. */
-  readonly types?: { readonly machines: Ms };
+  readonly types?: { readonly machines: Ms; readonly defaulted: Defaulted };
   /** The version number of these machines, as given in the options. */
   readonly version: number;
   /** The number of shards over which `sharded` spreads the instances: 256. */
@@ -266,12 +283,12 @@ export interface Replicated<Ms extends MachinesByName> {
   /** Returns a page of the instances that match, by default ordered by machine and key. */
   list<K extends keyof Ms & string = keyof Ms & string>(
     connection: ActorConnection,
-    options?: ListOptions<K>,
+    options?: ListOptionsOf<Ms, K>,
   ): Promise<InstancePage<Ms, K>>;
   /** Counts the instances that match. Without `prefix` and `context`, it takes constant time. */
-  count(
+  count<K extends keyof Ms & string = keyof Ms & string>(
     connection: ActorConnection,
-    options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
+    options?: Omit<ListOptionsOf<Ms, K>, 'limit' | 'cursor'>,
   ): Promise<InstanceCounts>;
   /**
    * Follows the latest states and the removals of a machine's instances, without end. It throws
@@ -285,11 +302,17 @@ export interface Replicated<Ms extends MachinesByName> {
    * Returns actor logic for the instance with this key, to pass to `createActor`. The connection
    * may be a server, a cluster or a client. Throws for an unknown machine or an invalid key.
    */
-  actor<K extends keyof Ms & string>(
+  actor<K extends Defaulted & string>(
     connection: ActorConnection,
     machine: K,
     key: string,
   ): ReplicatedLogic<Ms[K]>;
+  /** For any other machine, `start` demands input if the machine needs more than `key`. */
+  actor<K extends keyof Ms & string>(
+    connection: ActorConnection,
+    machine: K,
+    key: string,
+  ): LogicOf<Ms[K]>;
   /**
    * Switches the log to this version of the machines. Deploy the code to every server first, since
    * a server that lacks it cannot lead afterwards. The
@@ -365,10 +388,15 @@ const knownHistoryOptions: KnownOptions<HistoryOptions> = { entries: true, paylo
  * await cluster.stop();
  * ```
  */
-export function replicate<Ms extends MachinesByName>(
-  machines: Ms,
-  options: ReplicateOptions<Ms> = {},
-): Replicated<Ms> {
+export function replicate<
+  Ms extends MachinesByName,
+  Defaulted extends keyof Ms = never,
+  Before extends MachinesByName = any,
+>(machines: Ms, options?: ReplicateOptions<Ms, Defaulted, Before>): Replicated<Ms, Defaulted>;
+export function replicate(
+  machines: MachinesByName,
+  options: ReplicateOptions<MachinesByName> = {},
+): Replicated<any> {
   assertKnownOptions('replicate', options, knownOptions);
   assertKnownOptions('replicate: input', options.input, machines);
   for (const [name, history] of Object.entries(options.history || {}))
@@ -433,9 +461,9 @@ export function replicate<Ms extends MachinesByName>(
   const access = new MachineAccess(newest, new Map(known), chartsOf);
   const actor = (connection: ActorConnection, name: string, key: string) =>
     access.actor(connection, name, key, connection?.isTolerant);
-  const upgrade: Replicated<Ms>['upgrade'] = (connection, callOptions) =>
+  const upgrade: Replicated<any>['upgrade'] = (connection, callOptions) =>
     upgradeLog(connection, newest.version, callOptions);
-  const createWorker: Replicated<Ms>['createWorker'] = (
+  const createWorker: Replicated<any>['createWorker'] = (
     settings,
     onWarning = () => {},
     diagnostics = new Diagnostics(),
@@ -468,14 +496,14 @@ export function replicate<Ms extends MachinesByName>(
     version: newest.version,
     ...sharding,
   };
-  const replicated = Object.assign(create, members) as unknown as Replicated<Ms>;
+  const replicated = Object.assign(create, members) as unknown as Replicated<any>;
   const definition: Definition = { machines, options, releases };
   return Object.defineProperty(replicated, definitionKey, { value: definition });
 }
 
-function createRelease<Ms extends MachinesByName>(
-  machines: Ms,
-  options: ReplicateOptions<Ms>,
+function createRelease(
+  machines: MachinesByName,
+  options: ReplicateOptions<MachinesByName>,
   earlier: MachineRelease | undefined,
 ): MachineRelease {
   const { version = 1, traps, migrate, effects, autoUpgrade } = options;

@@ -3,7 +3,8 @@ import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, createMachine, setup } from 'xstate';
 import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
 import { type Replicated, replicate } from './replicate.js';
-import { replicateStrict, typedSendToInstance } from './strictTypes.js';
+import type { connect } from './server/client/nodeConnect.js';
+import { typedSendToInstance } from './strictTypes.js';
 import { createWebClient } from './web/webClient.js';
 import { createWebHandler } from './web/webHandler.js';
 
@@ -50,7 +51,7 @@ const cart = setup({
   },
 });
 
-const machines = replicateStrict({ stock, cart }, { indexes: { stock: ['count'] } });
+const machines = replicate({ stock, cart }, { indexes: { stock: ['count'] } });
 
 it('checks messages, input and states', async () => {
   const cluster = createTestCluster({ stateMachine: machines });
@@ -68,9 +69,13 @@ it('checks messages, input and states', async () => {
   });
   expect((await cluster.settled(sorted)).instances).toMatchObject([{ key: 'lamp' }]);
 
-  const withDefault = replicateStrict({ cart }, { input: { cart: (article) => ({ article }) } });
-  const untyped = replicateStrict({ lamp: createMachine({}) });
+  const withDefault = replicate({ cart }, { input: { cart: (article) => ({ article }) } });
+  const untyped = replicate({ lamp: createMachine({}) });
+  const optional = replicate({
+    note: setup({ types: { input: {} as { text?: string } } }).createMachine({}),
+  });
   const calls = () => [
+    optional.actor(cluster, 'note', 'k').start(),
     machines.actor(cluster, 'stock', 'k').start(),
     withDefault.actor(cluster, 'cart', 'k').start(),
     untyped.actor(cluster, 'lamp', 'k').start(),
@@ -107,7 +112,7 @@ it('checks the context that migrate returns', () => {
     context: { units: 0 },
   });
   const options = { version: 2, before: machines };
-  const second = replicateStrict(
+  const second = replicate(
     { stock: next, cart },
     {
       ...options,
@@ -116,16 +121,38 @@ it('checks the context that migrate returns', () => {
     },
   );
   // @ts-expect-error The context of `stock` has not been converted.
-  replicateStrict({ stock: next, cart }, { ...options, migrate: (old) => old });
+  replicate({ stock: next, cart }, { ...options, migrate: (old) => old });
   // @ts-expect-error The field has the wrong type.
-  replicateStrict({ next }, { migrate: (old) => ({ ...old, context: { units: 'one' } }) });
+  replicate({ next }, { migrate: (old) => ({ ...old, context: { units: 'one' } }) });
+  // `migrate` sees a renamed machine under its new name, and no machine that was removed.
+  replicate(
+    { stock, basket: cart },
+    {
+      ...options,
+      storedAs: { basket: 'cart' },
+      migrate: (old) => (old.machine === 'basket' ? { ...old } : old),
+    },
+  );
   expect(second.version).toBe(2);
 });
 
-it('strict machines are accepted wherever those of replicate are', () => {
-  const strict = replicateStrict({ cart, stock });
+it('checks the calls of a client that has only the types', () => {
+  const withDefault = replicate({ cart }, { input: { cart: (article) => ({ article }) } });
+  type ClientOf<R extends Replicated<any>> = Awaited<ReturnType<typeof connect<R>>>;
+  const calls = (client: ClientOf<typeof machines>, defaulted: ClientOf<typeof withDefault>) => [
+    client.actor('cart', 'k').start({ input: { article: 'lamp' } }),
+    client.actor('stock', 'k').start(),
+    defaulted.actor('cart', 'k').start(),
+    // @ts-expect-error The input is missing.
+    client.actor('cart', 'k').start(),
+    client.list({ machine: 'stock', state: 'selling.online', orderBy: 'count' }),
+    // @ts-expect-error The state is another machine's.
+    client.list({ machine: 'stock', state: 'open' }),
+    // @ts-expect-error There is no such field.
+    client.count({ machine: 'stock', range: { cuont: { gt: 1 } } }),
+  ];
+  expectTypeOf(calls).toBeFunction();
   // `serveMachines`, `startWorker` and `findUnfitInstances` take this type.
-  expectTypeOf(strict).toExtend<Replicated<any>>();
-  expectTypeOf(strict).toExtend<Replicated<{ cart: typeof cart; stock: typeof stock }>>();
-  expect(replicate({ cart, stock }, { version: 2, before: strict }).version).toBe(2);
+  expectTypeOf(withDefault).toExtend<Replicated<any>>();
+  expectTypeOf(machines).toExtend<Replicated<{ cart: typeof cart; stock: typeof stock }>>();
 });

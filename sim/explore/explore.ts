@@ -132,7 +132,7 @@ export interface ExploreOptions {
 }
 
 /** A violated invariant and its counterexample. */
-export interface Violation {
+export interface ExploredViolation {
   readonly law: string;
   readonly detail: string;
   /** The actions that lead to the violation, one per line, after those of the `prefix` option. */
@@ -144,7 +144,7 @@ export interface Exploration {
   readonly end: SearchEnd;
   /** For each bound that was exceeded, how many successor states were skipped because of it. */
   readonly cuts: Readonly<Partial<Record<PruningBound, number>>>;
-  readonly violation: Violation | undefined;
+  readonly violation: ExploredViolation | undefined;
   /** The number of distinct states, and the number of actions taken to find them. */
   readonly states: number;
   readonly steps: number;
@@ -258,7 +258,7 @@ function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
   const counts = {
     'a leader was elected': 0,
     'an entry was committed': 0,
-    'a suffix was overwritten': 0,
+    'the end of a log was overwritten': 0,
     'a leader was elected after a commit': 0,
   };
   for (const { before, after, historyDelta } of steps.all()) {
@@ -267,7 +267,8 @@ function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
     const logBefore = steps.servers.values[before]!.snapshot.context.log;
     const logAfter = steps.servers.values[after]!.snapshot.context.log;
     const index = Math.min(logBefore.lastIndex, logAfter.lastIndex);
-    if (logBefore.termAt(index) !== logAfter.termAt(index)) counts['a suffix was overwritten']++;
+    if (logBefore.termAt(index) !== logAfter.termAt(index))
+      counts['the end of a log was overwritten']++;
   }
   for (const { elections, commits } of histories.values) {
     const isAfterCommit = elections.some(({ term }) => commits.some(({ inTerm }) => inTerm < term));

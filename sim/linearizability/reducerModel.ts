@@ -5,7 +5,7 @@ import { resultKey, valueKey } from '../valueKey.js';
 import type { Model } from './model.js';
 
 /** The argument of `fromReducer`, restricted to reducers that ignore the log entry. */
-export interface Reducer<S, C, R> {
+export interface ModelReducer<S, C, R> {
   readonly initial: S;
   apply(state: S, command: C): { readonly state: S; readonly result: R };
 }
@@ -14,7 +14,9 @@ export interface Reducer<S, C, R> {
  * Returns the model of a reducer. An undefined input is a query, which returns the state. Results
  * are compared by their data. The reducer receives a copy of the state, which it may mutate.
  */
-export function reducerModel<S, C, R>(reducer: Reducer<S, C, R>): Model<S, C | undefined, R | S> {
+export function reducerModel<S, C, R>(
+  reducer: ModelReducer<S, C, R>,
+): Model<S, C | undefined, R | S> {
   const applyCommand = (stored: S, command: C | undefined) => {
     const state = stored === falseState ? (false as S) : stored;
     return command === undefined

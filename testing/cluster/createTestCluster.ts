@@ -30,15 +30,10 @@ import type { Connection, ReadOptions } from '../../actors/server.js';
 import type { ServerActor } from '../../actors/serverActor.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ForwardRequest, Transport } from '../../actors/transport/transport.js';
-import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
+import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import { roleOf } from '../../machines/server.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import { lawsFor } from '../../properties/laws/allLaws.js';
-import {
-  assertTestOptions,
-  type OptionNames,
-  type WarningOptions,
-} from '../../properties/search/warnings.js';
 import type { Host } from '../../sim/host.js';
 import { VirtualLinks } from '../../sim/network/virtualLinks.js';
 import { benign } from '../../sim/schedule.js';
@@ -50,7 +45,7 @@ import { isThenable } from '../charts/systemUnderTest.js';
 import { IdleSkipping } from './idleSkipping.js';
 import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
-export interface TestClusterOptions<C, R, Q = never, A = never> extends WarningOptions {
+export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
   /** Number of spare servers that can join later, 0 to 7 (default 0). They get the next ids. */
@@ -118,7 +113,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
 const bootstrapMs = 10;
 const defaultTimeoutMs = 10_000;
 
-const optionNames: OptionNames<TestClusterOptions<unknown, unknown>> = {
+const optionNames: KnownOptions<TestClusterOptions<unknown, unknown>> = {
   servers: true,
   newcomers: true,
   seed: true,
@@ -150,7 +145,7 @@ const optionNames: OptionNames<TestClusterOptions<unknown, unknown>> = {
 export function createTestCluster<C, R, Q = never, A = never>(
   options: TestClusterOptions<C, R, Q, A>,
 ): TestCluster<C, R, Q, A> {
-  assertTestOptions('createTestCluster', options, optionNames);
+  assertKnownOptions('createTestCluster', options, optionNames);
   return new SimulatedCluster(options);
 }
 

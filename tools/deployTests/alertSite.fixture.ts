@@ -1,6 +1,7 @@
 /** Real server processes that a test disturbs, and that an imaginary Prometheus scrapes. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
+import { commandPortFlag } from '../../bench/harness/clusterLayout.js';
 import { freeBasePort } from '../../cli/freePorts.js';
 import { redisClient } from '../../cli/testSupport/processes.fixture.js';
 import { FaultyServer } from '../../services/kv/faultTests/faultyServer.fixture.js';
@@ -37,7 +38,7 @@ export class Server {
       `127.0.0.1:${port + 1}`,
       port + 2,
     ];
-    const addresses = ['--http', this.http, '--redis', `127.0.0.1:${this.#redisPort}`];
+    const addresses = ['--http', this.http, commandPortFlag(args), `127.0.0.1:${this.#redisPort}`];
     this.#args = ['--id', id, '--data', temporaryFolder(), ...addresses, ...args];
     onTestFinished(() => this.process.kill());
   }

@@ -1,6 +1,7 @@
 /** Checks the rules that keep the README and the user's part of the manual short and current. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { RejectionReason } from '../../actors/raftError.js';
 import type { Actions } from '../../cli/actions.js';
@@ -44,6 +45,56 @@ describe('the user’s part of the manual', () => {
     expect(['README.md', ...userPages].filter(namesOne)).toEqual([
       'docs/3-reference/compatibility.md',
     ]);
+  });
+});
+
+describe('an entry point', () => {
+  const { exports } = JSON.parse(textOf('package.json')) as {
+    readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
+  };
+  const sources = Object.values(exports).flatMap((target) =>
+    typeof target === 'string' ? [] : target.default.replace(/^\.\/dist\/(.*)js$/u, '$1ts'),
+  );
+  const exportsOf = (source: string) =>
+    [...textOf(source).matchAll(/^export (type )?\{([^}]*)\} from '(.*)\.js';/gmu)].flatMap(
+      ([, forAll, list, module]) =>
+        [...list!.matchAll(/(type )?(?:\w+ as )?(\w+)/gu)].map(([, forOne, name]) => ({
+          name: name!,
+          isType: (forAll ?? forOne) !== undefined,
+          file: posix.join(source, '..', `${module}.ts`),
+        })),
+    );
+  const manual = ['README.md', ...userPages]
+    .filter((page) => page !== 'docs/3-reference/options.md')
+    .map(textOf)
+    .join('\n');
+  const spans = manual.replaceAll(/^```[^]*?^```$/gmu, '').match(/`[^`]+`/gu)!;
+  // A span shows a name if it is that name, or if it calls it.
+  const shown = new Set([
+    ...importsOf(manual).map((line) => line.split(' ')[1]),
+    ...spans.flatMap((span) => span.match(/(?<=^`)\w+(?=`$)|(?<![.\w])\w+(?=[(<])/gu) ?? []),
+  ]);
+
+  it.each(sources)('exports only errors, types and values that the manual shows: %s', (source) => {
+    const hidden = exportsOf(source).filter(
+      ({ name, isType, file }) =>
+        !isType &&
+        !shown.has(name) &&
+        !new RegExp(`class ${name} extends \\w*Error\\b`, 'u').test(textOf(file)),
+    );
+    expect(hidden.map(({ name }) => name)).toEqual([]);
+  });
+
+  it('lists its names, unless they are those of another entry point', () => {
+    const exportsAll = (source: string) =>
+      /^export (?:type )?\* (?!from '\.\/\w+\.js')/mu.test(textOf(source));
+    expect(sources.filter(exportsAll)).toEqual([]);
+  });
+
+  it('has no type whose name means another type in another entry point', () => {
+    const types = sources.flatMap(exportsOf).filter(({ isType }) => isType);
+    const clashing = types.filter((a) => types.some((b) => a.name === b.name && a.file !== b.file));
+    expect(clashing).toEqual([]);
   });
 });
 

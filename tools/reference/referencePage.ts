@@ -32,9 +32,7 @@ export function entryPage(
   namesOnOtherPage: Iterable<string | undefined> = [],
 ): string {
   const common = new Set([...topics.flatMap(namesOf), ...namesOnOtherPage]);
-  const others = items.filter((item) => isExported(item) && !common.has(item.name!));
-  const deprecated = others.filter(({ docComment }) => docComment?.includes('@deprecated'));
-  const advanced = others.filter((item) => !deprecated.includes(item));
+  const advanced = items.filter((item) => isExported(item) && !common.has(item.name!));
   const sections = Object.entries(sectionTitles).flatMap(([kind, title]) => {
     const itemsOfKind = advanced.filter((item) => item.kind === kind).toSorted(byName);
     return itemsOfKind.length === 0 ? [] : [`## ${title}`, ...formatGroups(itemsOfKind)];
@@ -52,9 +50,6 @@ export function entryPage(
     'The names in the sections marked as advanced are equally stable, but few programs need them.',
     ...topics.flatMap((topic) => formatTopic(topic, items)),
     ...sections,
-    ...(deprecated.length === 0
-      ? []
-      : ['## Deprecated', ...formatGroups(deprecated.toSorted(byName))]),
   ];
   return `${paragraphs.filter((text) => text !== '').join('\n\n')}\n`;
 }
@@ -165,7 +160,6 @@ function prose(text: string): string {
   return text
     .replaceAll(/\{@link ([^}]+)\}/gu, '`$1`')
     .replaceAll(/@throws\s+/gu, 'Throws ')
-    .replaceAll(/@deprecated\s+/gu, 'Deprecated: ')
     .replaceAll(/```[^]*?```|`[^`]*`|</gu, (part) => (part === '<' ? '&lt;' : part));
 }
 

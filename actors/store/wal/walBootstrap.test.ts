@@ -31,12 +31,12 @@ function openStore(disk: SectorDisk): Recovered | Error {
 function bootstrap(
   disk: SectorDisk,
   storeIdentity: Identity = identity,
-): 'founded' | Error | undefined {
-  let result: 'founded' | Error | undefined;
+): 'bootstrapped' | Error | undefined {
+  let result: 'bootstrapped' | Error | undefined;
   disk.kill();
   const store = walStore({ disk, segmentBytes });
   store.open(() =>
-    store.found(storeIdentity, 1, initialEntries, (error) => (result = error ?? 'founded')),
+    store.found(storeIdentity, 1, initialEntries, (error) => (result = error ?? 'bootstrapped')),
   );
   return result;
 }
@@ -56,7 +56,7 @@ describe('bootstrap', () => {
         if (recoveredIdentity === undefined) {
           expect(result).toBeUndefined();
           const otherIdentity = { ...identity, storeId: 'store-2' };
-          expect(bootstrap(disk, otherIdentity)).toBe('founded');
+          expect(bootstrap(disk, otherIdentity)).toBe('bootstrapped');
           expect((openStore(disk) as Recovered).identity).toEqual(otherIdentity);
         } else {
           expect([recoveredIdentity, currentTerm, entries]).toEqual([identity, 1, initialEntries]);
@@ -78,13 +78,13 @@ describe('bootstrap', () => {
       const result = bootstrap(disk);
       results.push(String(result));
       count = 100;
-      if (result instanceof Error) expect(bootstrap(disk)).toBe('founded');
+      if (result instanceof Error) expect(bootstrap(disk)).toBe('bootstrapped');
       expect((openStore(disk) as Recovered).entries).toEqual(initialEntries);
     }
-    const failures = results.indexOf('founded');
+    const failures = results.indexOf('bootstrapped');
     expect(failures).toBeGreaterThan(3);
     expect(results.slice(0, failures)).toEqual(Array(failures).fill('Error: full'));
-    expect(results.slice(failures)).toEqual(Array(20 - failures).fill('founded'));
+    expect(results.slice(failures)).toEqual(Array(20 - failures).fill('bootstrapped'));
   });
 
   it('rejects ids that are too long for the segment header', () => {
@@ -92,7 +92,7 @@ describe('bootstrap', () => {
     const result = bootstrap(disk, { ...identity, clusterId: 'ä'.repeat(101) });
     expect(String(result)).toMatch(/at most 200 bytes; choose shorter ones/);
     const longest = { ...identity, clusterId: 'ä'.repeat(100), storeId: 'x'.repeat(200) };
-    expect(bootstrap(disk, longest)).toBe('founded');
+    expect(bootstrap(disk, longest)).toBe('bootstrapped');
     expect((openStore(disk) as Recovered).identity?.clusterId).toBe('ä'.repeat(100));
   });
 

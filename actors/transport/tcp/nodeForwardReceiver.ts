@@ -230,9 +230,4 @@ class TcpForwardedRequest implements Forwarded {
   whenWritable(run: () => void): void {
     this.#source?.whenWritable(run);
   }
-
-  /** The deprecated name of `whenWritable`, which wrappers of this transport may call. */
-  whenRoom(run: () => void): void {
-    this.whenWritable(run);
-  }
 }

@@ -172,22 +172,19 @@ describe('the receiver of requests', () => {
     return { ...pair, requests, reportError, send, responses };
   }
 
-  it.each(['whenWritable', 'whenRoom'] as const)(
-    'holds requests, responses and `%s` back while its peer does not read',
-    async (method) => {
-      const { requests, send, responses, block, unblock } = startReceiver();
-      for (let n = 0; n < 3; n++) await send('query');
-      block();
-      requests[0]!.answer(done(200));
-      requests[1]!.answer(done(2_000));
-      const evaluate = vi.fn(() => requests[2]!.answer(done(1)));
-      requests[2]![method]!(evaluate);
-      await send('query');
-      expect([evaluate.mock.calls, requests.length]).toEqual([[], 3]);
-      await unblock();
-      expect([responses(), requests.length]).toEqual([['1 done', '2 unknown', '3 done'], 4]);
-    },
-  );
+  it('holds requests, responses and `whenWritable` back while its peer does not read', async () => {
+    const { requests, send, responses, block, unblock } = startReceiver();
+    for (let n = 0; n < 3; n++) await send('query');
+    block();
+    requests[0]!.answer(done(200));
+    requests[1]!.answer(done(2_000));
+    const evaluate = vi.fn(() => requests[2]!.answer(done(1)));
+    requests[2]!.whenWritable!(evaluate);
+    await send('query');
+    expect([evaluate.mock.calls, requests.length]).toEqual([[], 3]);
+    await unblock();
+    expect([responses(), requests.length]).toEqual([['1 done', '2 unknown', '3 done'], 4]);
+  });
 
   it('stops reading while its pending requests exceed the limit of bytes', async () => {
     const { requests, send } = startReceiver();

@@ -16,12 +16,11 @@ export interface TcpClientPort {
   close(done?: () => void): void;
 }
 
-const knownTcpClientOptions: KnownOptions<TcpClientOptions> = {
-  servers: true,
+/** The options that `connect` has too. */
+export const knownConnectionOptions = {
   cluster: true,
   tls: true,
   token: true,
-  previousSecret: true,
   plainTextBeyondLoopback: true,
   handshakeMs: true,
   reconnectMinMs: true,
@@ -33,6 +32,12 @@ const knownTcpClientOptions: KnownOptions<TcpClientOptions> = {
   requestsMax: true,
   watchesMax: true,
   watchHoldMs: true,
+} as const;
+
+const knownTcpClientOptions: KnownOptions<TcpClientOptions> = {
+  ...knownConnectionOptions,
+  servers: true,
+  previousSecret: true,
 };
 
 /**

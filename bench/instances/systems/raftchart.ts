@@ -45,7 +45,7 @@ export async function startRaftchart(options: RaftchartOptions): Promise<Raftcha
     command.push(`--machines=${machinesPath}`, `--servers=${members.join()}`);
     for (const n of range(serverCount)) {
       const listen = `--listen=${layout.raftAddresses[n]}`;
-      const commandLine = [...command, listen, ...layout.serverArgs(n, folder)];
+      const commandLine = [...command, listen, ...layout.serverArgs(n, folder, command)];
       processes[n] = spawnLogged(commandLine, join(folder, `${n}.log`));
     }
   };

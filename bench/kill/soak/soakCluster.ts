@@ -77,7 +77,7 @@ export class SoakCluster extends ProcessCluster {
       installation.mainPath,
       'serve',
       ...identityArgs(server, this.#folder),
-      `--redis=${this.addressOf(server, 'client')}`,
+      `${moduleName === undefined ? '--redis' : '--admin'}=${this.addressOf(server, 'client')}`,
       `--http=${this.addressOf(server, 'http')}`,
       `--maxmemory=${maxMemoryBytes}`,
       ...(moduleName === undefined ? [] : [`--machines=${join(installation.folder, moduleName)}`]),

@@ -56,7 +56,7 @@ export function assertFolderOwner(folder: string, actual: FolderOwner, expected:
 export async function assertBootstrapped(server: FolderOwner & { readonly data: string }) {
   const { id, data } = server;
   const content = await readFolderContent(data);
-  if (content.type === 'founded') return assertFolderOwner(data, content, server);
+  if (content.type === 'bootstrapped') return assertFolderOwner(data, content, server);
   const newClusterAdvice = 'for a new cluster, run "init" or pass --bootstrap once';
   const lostDataAdvice =
     'if it has lost its data, start it with --join under a new id, and swap it in with ' +

@@ -1,6 +1,7 @@
 /** Options shared by the commands that bootstrap or run one server. */
 import { type Command, Option } from 'commander';
 import type { ServerId } from '../../../machines/state/entry.js';
+import { envVariableName } from '../../environment.js';
 import {
   folderValue,
   groupValue,
@@ -28,11 +29,9 @@ export function requireServersOption(command: Command): Command {
   return command.requiredOption('--servers <list>', helpText, serversValue);
 }
 
-/** Adds `--bootstrap` and its alias `--found`. Either sets the option `bootstrap`. */
 export function addBootstrapOption(command: Command): Command {
-  return command
-    .option('--bootstrap', 'initialize the data folder, then serve; for the first start only')
-    .addOption(new Option('--found', 'alias of --bootstrap').implies({ bootstrap: true }));
+  const helpText = 'initialize the data folder, then serve; for the first start only';
+  return command.option('--bootstrap', helpText);
 }
 
 interface ServerListOptions {
@@ -68,18 +67,26 @@ export function addAdminPortOptions(serve: Command, addressHelp: string): void {
   ];
   for (const option of options) serve.addOption(option);
   serve.hook('preAction', () => {
-    for (const option of options) {
-      const name = option.attributeName();
-      const counterpart = name.replace('admin', 'redis');
-      const value: unknown = serve.getOptionValue(name);
-      if (value === undefined) continue;
-      // Two variables are no error, because an image may set one of them.
-      if (serve.getOptionValueSource(counterpart) !== 'cli')
-        serve.setOptionValue(counterpart, value);
-      else if (serve.getOptionValueSource(name) === 'cli')
-        serve.error(
-          `error: give either ${option.long} or ${option.long!.replace('admin', 'redis')}`,
-        );
+    for (const admin of options) {
+      const redisFlag = admin.long!.replace('admin', 'redis');
+      const redis = serve.options.find(({ long }) => long === redisFlag)!;
+      if (serve.getOptionValue('machines') === undefined) {
+        refuseOption(serve, admin, redis, 'the store');
+        continue;
+      }
+      refuseOption(serve, redis, admin, 'replicated actors');
+      const value: unknown = serve.getOptionValue(admin.attributeName());
+      if (value !== undefined) serve.setOptionValue(redis.attributeName(), value);
     }
   });
+}
+
+/** Fails if `wrong` is given. As a variable it may accompany `right`, since an image sets both. */
+function refuseOption(serve: Command, wrong: Option, right: Option, kind: string): void {
+  const sourceOf = (option: Option) =>
+    serve.getOptionValueSource(option.attributeName()) ?? 'default';
+  const isVariable = sourceOf(wrong) === 'env';
+  if (sourceOf(wrong) === 'default' || (isVariable && sourceOf(right) !== 'default')) return;
+  const nameOf = (option: Option) => (isVariable ? envVariableName(option) : option.long!);
+  serve.error(`error: a server of ${kind} takes ${nameOf(right)} in place of ${nameOf(wrong)}`);
 }

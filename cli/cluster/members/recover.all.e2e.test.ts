@@ -3,7 +3,10 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { foundKvServer, groupFolder } from '../../../services/platform/host/nodeDataFolder.js';
+import {
+  bootstrapGroupFolder,
+  groupFolder,
+} from '../../../services/platform/host/nodeDataFolder.js';
 import { CliError } from '../../cliError.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { type RecoverOptions, recover } from './recover.js';
@@ -16,7 +19,7 @@ let folder: string;
 beforeEach(async () => {
   workspace = new TempWorkspace();
   folder = path.join(workspace.folder, 's1');
-  await promisify(foundKvServer)({ id: 's1', cluster: 'north', servers, folder });
+  await promisify(bootstrapGroupFolder)({ id: 's1', cluster: 'north', servers, folder });
 });
 
 afterEach(() => workspace.remove());
@@ -57,7 +60,7 @@ describe('raftchart recover', () => {
 
   it('applies to every group in the folder', async () => {
     const secondGroup = { id: 's1', cluster: 'north/2', servers, folder: groupFolder(folder, 2) };
-    await promisify(foundKvServer)(secondGroup);
+    await promisify(bootstrapGroupFolder)(secondGroup);
     expect((await runRecover()).text).toContain('server s1 of cluster north/2, in');
     const { text } = await runRecover({ acceptLoss: true, json: true });
     expect(JSON.parse(text)).toMatchObject({

@@ -2,7 +2,10 @@ import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { foundKvServer, groupFolder } from '../../../services/platform/host/nodeDataFolder.js';
+import {
+  bootstrapGroupFolder,
+  groupFolder,
+} from '../../../services/platform/host/nodeDataFolder.js';
 import { testWorkspace } from '../../testSupport/processes.fixture.js';
 import { recover } from './recover.js';
 
@@ -11,7 +14,7 @@ it('recover leaves a group with other voters alone', async () => {
   onTestFinished(() => log.mockRestore());
   const data = testWorkspace().folder;
   const bootstrap = (cluster: string, number: number, peer: string) =>
-    promisify(foundKvServer)({
+    promisify(bootstrapGroupFolder)({
       id: 's1',
       cluster,
       servers: { s1: '127.0.0.1:1', [peer]: '127.0.0.1:2' },

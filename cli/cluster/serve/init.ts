@@ -4,9 +4,9 @@ import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import {
-  foundKvServer,
+  bootstrapGroupFolder,
+  type GroupFolderOptions,
   groupFolder,
-  type KvFounding,
 } from '../../../services/platform/host/nodeDataFolder.js';
 import { groupName, groupNumber } from '../../../services/platform/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
@@ -40,7 +40,7 @@ export async function init(options: InitOptions | InitJoinOptions): Promise<void
 async function initJoining(options: InitJoinOptions): Promise<void> {
   const { id, cluster, data } = options;
   const content = await readFolderContent(data);
-  if (content.type === 'founded') throw occupiedError(data, content, otherFolderAdvice);
+  if (content.type === 'bootstrapped') throw occupiedError(data, content, otherFolderAdvice);
   const joinOptions = { ...options, address: addressText(options.address) };
   // Import lazily, because this module loads the whole server.
   const { prepareJoin } = await import('../members/join.js');
@@ -60,7 +60,7 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
     throw new CliError(`--groups is for the first group of a cluster, and not for ${cluster}`);
   }
   assertNoPortCollisions(servers, groups);
-  const newGroups: KvFounding[] = [];
+  const newGroups: GroupFolderOptions[] = [];
   for (let groupOrdinal = 1; groupOrdinal <= groups; groupOrdinal++) {
     const folder = groupFolder(data, groupOrdinal);
     const content = await readFolderContent(folder);
@@ -72,7 +72,7 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
   }
   // Bootstrap group 1 last: a server with `--wait-for-init` starts as soon as group 1 exists.
   for (const group of newGroups.toReversed())
-    await promisify(foundKvServer)(group).catch(throwAsCliError);
+    await promisify(bootstrapGroupFolder)(group).catch(throwAsCliError);
   if (newGroups.length > 0) return newGroups.map((group) => group.cluster);
   throw occupiedError(data, options, 'start it with "serve", without --bootstrap');
 }

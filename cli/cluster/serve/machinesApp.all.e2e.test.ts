@@ -61,7 +61,7 @@ describe('raftchart serve --machines', () => {
     const metrics = await (await fetch(`http://127.0.0.1:${http}/metrics`)).text();
     expect(metrics).toContain('group="main/2"');
     expect(metrics).toMatch(/^raftchart_admin_commands_total\S+ [1-9]/mu);
-    expect(metrics).toMatch(/^raftchart_redis_commands_total\S+ [1-9]/mu);
+    expect(metrics).not.toMatch(/^raftchart_redis_/mu);
     expect(await command('status')).not.toMatch(/redis|keys/iu);
 
     const httpFlag = `--http=127.0.0.1:${http}`;

@@ -84,16 +84,14 @@ describe('raftchart serve', () => {
   });
 
   it('rejects the folder of another server or cluster, and a second bootstrap', async () => {
-    const run = serve('--found');
+    const run = serve('--bootstrap');
     await run.printed(/leader in term/u);
     run.signal('SIGINT');
     await run.ended;
     const other = serve('--id=s2', `--servers=s2=127.0.0.1:${ports.raft}`);
     expect(await expectError(other)).toContain('folder belongs to server s1 of cluster main');
     expect(await expectError(serve('--cluster=c'))).toContain('not to server s1 of cluster c');
-    for (const flag of ['--bootstrap', '--found']) {
-      expect(await expectError(serve(flag))).toContain('without --bootstrap');
-    }
+    expect(await expectError(serve('--bootstrap'))).toContain('without --bootstrap');
   });
 
   it.each(['redis', 'raft'] as const)('fails if a port is taken (%s)', async (portName) => {

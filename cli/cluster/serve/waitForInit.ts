@@ -18,7 +18,7 @@ const unlockTimeoutMs = 10_000;
 export async function waitForInit(folder: string, onWaiting: () => void): Promise<ServerId> {
   const readId = async () => {
     const content = await readFolderContent(folder);
-    return content.type === 'founded' ? content.id : undefined;
+    return content.type === 'bootstrapped' ? content.id : undefined;
   };
   const existingId = await readId();
   if (existingId !== undefined) return existingId;

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { kvServer } from '../../../services/kv/service/nodeKvServer.js';
 import type { KvServer } from '../../../services/platform/host/hostProcess.js';
-import { foundKvServer } from '../../../services/platform/host/nodeDataFolder.js';
+import { bootstrapGroupFolder } from '../../../services/platform/host/nodeDataFolder.js';
 import type { KvGroupOptions } from '../../../services/platform/host/serverOptions.js';
 import type { CheckReport } from '../../../services/platform/sharding/admin/shardsCheck.js';
 import { eventually } from '../../../testSupport/eventually.js';
@@ -73,7 +73,7 @@ class Process {
 
 async function bootstrap(cluster: string): Promise<Process> {
   const created = new Process(cluster, await freePorts(2));
-  await promisify(foundKvServer)({ id: 's1', ...created.group });
+  await promisify(bootstrapGroupFolder)({ id: 's1', ...created.group });
   return created;
 }
 
@@ -166,7 +166,7 @@ describe('a second group with the name of a member', () => {
     const [main, second] = await startCluster();
     await second.stop();
     rmSync(second.group.folder, { recursive: true });
-    await promisify(foundKvServer)({ id: 's1', ...second.group });
+    await promisify(bootstrapGroupFolder)({ id: 's1', ...second.group });
     await second.start();
     const { repair } = await main.problem('wrongGroup');
     await expect(main.client.get('a')).rejects.toThrow(/another group answers/u);

@@ -9,7 +9,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { kvServer } from '../../../services/kv/service/nodeKvServer.js';
 import type { KvServer } from '../../../services/platform/host/hostProcess.js';
-import { foundKvServer } from '../../../services/platform/host/nodeDataFolder.js';
+import { bootstrapGroupFolder } from '../../../services/platform/host/nodeDataFolder.js';
 import type { PlanRequest } from '../../../services/platform/sharding/admin/planRequests.js';
 import { eventually } from '../../../testSupport/eventually.js';
 import { freePorts } from '../../freePorts.js';
@@ -32,7 +32,7 @@ async function start(cluster: string, isNew = true): Promise<void> {
     servers,
     folder: path.join(folder, String(portIndex)),
   };
-  if (isNew) await promisify(foundKvServer)(serverOptions);
+  if (isNew) await promisify(bootstrapGroupFolder)(serverOptions);
   const server = kvServer({ ...serverOptions, redisPort: ports[portIndex + 1]! });
   running.set(cluster, server);
   await promisify((done: (error?: Error) => void) => server.start(done))();

@@ -8,7 +8,7 @@ import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { identityName } from '../../../actors/store/wal/walIdentity.js';
-import { foundKvServer } from '../../../services/platform/host/nodeDataFolder.js';
+import { bootstrapGroupFolder } from '../../../services/platform/host/nodeDataFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { assertFolderOwner, readFolderContent } from '../config/dataFolder.js';
 import {
@@ -85,7 +85,7 @@ export async function bootstrapServers(
   try {
     for (const server of newServers) {
       const { id, folder } = server;
-      await promisify(foundKvServer)({ id, cluster, servers, folder });
+      await promisify(bootstrapGroupFolder)({ id, cluster, servers, folder });
       bootstrapped.push(server);
     }
   } catch (error) {

@@ -60,7 +60,7 @@ describe('Exactly Once', () => {
     expect(returnsCached(watch, copyAt(9), { ...cachedOutcome, answer: answer(6) })).toContain(
       'result of entry 6',
     );
-    expect(watch.sometimes['a command was answered from the table']).toBe(2);
+    expect(watch.sometimes['a retried command got its stored result']).toBe(2);
   });
 
   it('holds for commands without a session, however often they are applied', () => {
@@ -100,7 +100,7 @@ describe('Definite Outcomes', () => {
     const watch = definiteOutcomes.watch();
     expect(watch.client?.({ ...notDone, names, outcome: 'unknown' })).toBeUndefined();
     expect(executes(watch, copyAt(5))).toBeUndefined();
-    expect(watch.sometimes['a request was unknown']).toBe(1);
+    expect(watch.sometimes['a request had an unknown outcome']).toBe(1);
   });
 });
 
@@ -181,7 +181,7 @@ describe('Progress', () => {
     const playWithCrashes = (servers: readonly number[]) =>
       play({ schedule: crashes(servers), seed: 1 });
     const progressCount = (servers: readonly number[]) =>
-      playWithCrashes(servers).sometimes['the cluster was left alone, and went on'];
+      playWithCrashes(servers).sometimes['the cluster made progress after the faults'];
     expect([progressCount([]), progressCount([0]), progressCount([0, 1])]).toEqual([1, 1, 0]);
     expect(playWithCrashes([0, 1]).violations).toEqual([]);
   });

@@ -15,10 +15,10 @@ export const definiteOutcomes: Law = {
 
 class DefiniteOutcomesWatch implements Watch {
   readonly sometimes = {
-    'a command was done': 0,
-    'a command was not done': 0,
-    'a request was unknown': 0,
-    'a client moved': 0,
+    'a command succeeded': 0,
+    'a command failed without effect': 0,
+    'a request had an unknown outcome': 0,
+    'a client switched to another server': 0,
   };
   /** The log index of each applied command. It is keyed by both index/term and session/sequence. */
   readonly #indexByCommand = new Map<string, number>();
@@ -43,13 +43,13 @@ class DefiniteOutcomesWatch implements Watch {
 
   client(event: ObservedClientEvent): string | undefined {
     if (event.type === 'moved') {
-      this.sometimes['a client moved']++;
+      this.sometimes['a client switched to another server']++;
       return undefined;
     }
     const { client, outcome, names, index } = event;
-    if (outcome === 'unknown') this.sometimes['a request was unknown']++;
+    if (outcome === 'unknown') this.sometimes['a request had an unknown outcome']++;
     else if (outcome === 'done') {
-      this.sometimes['a command was done']++;
+      this.sometimes['a command succeeded']++;
       const indexes = names.map((name) => this.#indexByCommand.get(commandKey(name)));
       if (
         indexes.some(
@@ -59,7 +59,7 @@ class DefiniteOutcomesWatch implements Watch {
         return undefined;
       return `client ${client} got done for entry ${index}, where its command was not applied`;
     } else {
-      this.sometimes['a command was not done']++;
+      this.sometimes['a command failed without effect']++;
       for (const name of names) {
         const appliedAt = this.#indexByCommand.get(commandKey(name));
         if (appliedAt !== undefined)

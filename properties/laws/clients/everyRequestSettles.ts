@@ -5,13 +5,13 @@ export const everyRequestSettles: Law = {
   name: 'Every Request Settles',
   sentence: 'Every request gets a result or the outcome unknown within a bounded time.',
   watch() {
-    const sometimes = { 'every request was settled': 0 };
+    const sometimes = { 'every request got an outcome': 0 };
     return {
       sometimes,
       stillWaiting(operations) {
         const [first] = operations;
         if (first === undefined) {
-          sometimes['every request was settled']++;
+          sometimes['every request got an outcome']++;
           return undefined;
         }
         const { client, called } = first;

@@ -16,7 +16,7 @@ export const exactlyOnce: Law = {
 class ExactlyOnceWatch implements Watch {
   readonly sometimes = {
     'a command of a session was applied': 0,
-    'a command was answered from the table': 0,
+    'a retried command got its stored result': 0,
     'a session had expired': 0,
   };
   /** The index of the last entry that each server's state machine executed. */
@@ -42,7 +42,7 @@ class ExactlyOnceWatch implements Watch {
     }
     if (outcome.type === 'expired') this.sometimes['a session had expired']++;
     if (outcome.type !== 'answered') return undefined;
-    this.sometimes['a command was answered from the table']++;
+    this.sometimes['a retried command got its stored result']++;
     const firstIndex = this.#appliedAt.get(name);
     if (firstIndex === outcome.answer.index) return undefined;
     const cached = `the result of entry ${outcome.answer.index}`;

@@ -58,7 +58,7 @@ describe('Linearizability', () => {
     expect(watch.sometimes).toEqual({
       'a history was linearizable': 1,
       'operations overlapped': 1,
-      'an answer showed an operation of unknown outcome': 1,
+      'a result revealed an operation of unknown outcome': 1,
     });
   });
 

@@ -54,7 +54,7 @@ function linearizabilityLaw(verdictOf: VerdictOf): Law {
       const sometimes = {
         'a history was linearizable': 0,
         'operations overlapped': 0,
-        'an answer showed an operation of unknown outcome': 0,
+        'a result revealed an operation of unknown outcome': 0,
       };
       const witness = new LogWitness();
       return {
@@ -67,7 +67,7 @@ function linearizabilityLaw(verdictOf: VerdictOf): Law {
           sometimes['a history was linearizable']++;
           if (hasOverlap(history)) sometimes['operations overlapped']++;
           const includesUnknown = verdict.order.length > history.filter(isDone).length;
-          if (includesUnknown) sometimes['an answer showed an operation of unknown outcome']++;
+          if (includesUnknown) sometimes['a result revealed an operation of unknown outcome']++;
           return undefined;
         },
       };

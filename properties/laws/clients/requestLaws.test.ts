@@ -69,6 +69,6 @@ describe('Honest Acknowledgements', () => {
     expect(watch.client?.(settled(name(1)))).toBeUndefined();
     applies(watch, command(5, 2, 2));
     expect(watch.client?.(settled(name(2)))).toBeUndefined();
-    expect(watch.sometimes).toEqual({ 'a client acknowledged an answer': 1 });
+    expect(watch.sometimes).toEqual({ 'a client acknowledged a result': 1 });
   });
 });

@@ -81,7 +81,7 @@ export const honestAcknowledgements: Law = {
 };
 
 class HonestAcknowledgementsWatch implements Watch {
-  readonly sometimes = { 'a client acknowledged an answer': 0 };
+  readonly sometimes = { 'a client acknowledged a result': 0 };
   /** The highest `firstUnacknowledged` that each session has sent. */
   readonly #firstUnacknowledged = new Map<number, number>();
 
@@ -90,7 +90,7 @@ class HonestAcknowledgementsWatch implements Watch {
     if (kind !== 'command' || sessionId === 0) return;
     const previousWatermark = this.#firstUnacknowledged.get(sessionId) ?? 1;
     if (firstUnacknowledged <= previousWatermark) return;
-    this.sometimes['a client acknowledged an answer']++;
+    this.sometimes['a client acknowledged a result']++;
     this.#firstUnacknowledged.set(sessionId, firstUnacknowledged);
   }
 

@@ -9,13 +9,13 @@ export const snapshotsAgree: Law = {
   sentence: 'Snapshots of one entry are the same on all servers, sessions included.',
   watch() {
     const digests = new Map<number, string>();
-    const sometimes = { 'a snapshot was there twice': 0 };
+    const sometimes = { 'two snapshots of the same index were compared': 0 };
     return {
       sometimes,
       snapshotPlaced(server, index, digest) {
         const firstDigest = digests.get(index);
         digests.set(index, firstDigest ?? digest);
-        if (firstDigest !== undefined) sometimes['a snapshot was there twice']++;
+        if (firstDigest !== undefined) sometimes['two snapshots of the same index were compared']++;
         if (firstDigest === undefined || firstDigest === digest) return undefined;
         return `the snapshot of entry ${index} on ${server} differs from an earlier one`;
       },

@@ -71,6 +71,6 @@ describe('True Progress', () => {
     expect(run.steps('a', next)).toBeUndefined();
     run.watch.folderReplaced?.('b');
     expect(run.steps('a', leaderState(3, { matchIndex: 3, nextIndex: 4 }))).toBeUndefined();
-    expect(run.watch.sometimes).toEqual({ 'a leader learned what a follower has': 2 });
+    expect(run.watch.sometimes).toEqual({ 'a leader advanced a follower’s matchIndex': 2 });
   });
 });

@@ -20,7 +20,7 @@ export const accurateProgress: Law = {
 };
 
 class AccurateProgressWatch implements Watch {
-  readonly sometimes = { 'a leader learned what a follower has': 0 };
+  readonly sometimes = { 'a leader advanced a follower’s matchIndex': 0 };
   readonly #disks = new DurableDisks();
 
   started(server: ServerId, step: ServerStep): undefined {
@@ -78,7 +78,7 @@ class AccurateProgressWatch implements Watch {
     if (matchIndex < previousMatch)
       return `matchIndex decreased from ${previousMatch} to ${matchIndex}`;
     if (matchIndex === previousMatch) return undefined;
-    this.sometimes['a leader learned what a follower has']++;
+    this.sometimes['a leader advanced a follower’s matchIndex']++;
     if (this.#hasEntry(follower, matchIndex, context)) return undefined;
     return `entry ${matchIndex} is counted, and not on its disk`;
   }

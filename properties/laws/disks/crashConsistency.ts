@@ -23,10 +23,10 @@ interface RecoveredState extends Pick<ServerContext, 'currentTerm' | 'votedFor' 
 
 class CrashConsistencyWatch implements Watch {
   readonly sometimes = {
-    'a crash lost what was written and not synced': 0,
-    'a server starts with what it had not been told to be durable': 0,
-    'recovery cut a torn batch off': 0,
-    'a copy was recovered when a segment had begun or gone': 0,
+    'a crash lost unsynced writes': 0,
+    'an unconfirmed write survived a crash': 0,
+    'recovery removed a torn write': 0,
+    'recovery was checked after a log segment was added or removed': 0,
   };
   readonly #disks = new DurableDisks();
 
@@ -37,10 +37,8 @@ class CrashConsistencyWatch implements Watch {
     const survivedCount = countSurvivingWrites(expected, step.after.context);
     if (survivedCount === undefined)
       return this.#describeMismatch(server, expected, step.after.context);
-    if (survivedCount < pending.length)
-      this.sometimes['a crash lost what was written and not synced']++;
-    if (survivedCount > 0)
-      this.sometimes['a server starts with what it had not been told to be durable']++;
+    if (survivedCount < pending.length) this.sometimes['a crash lost unsynced writes']++;
+    if (survivedCount > 0) this.sometimes['an unconfirmed write survived a crash']++;
     return undefined;
   }
 
@@ -54,7 +52,7 @@ class CrashConsistencyWatch implements Watch {
     const { currentTerm, votedFor, base, entries, snapshot = logStart } = recovered;
     const log = Log.empty(base).append(entries);
     const startingState = { currentTerm, votedFor, log, snapshot: { base: snapshot } };
-    this.sometimes['a copy was recovered when a segment had begun or gone']++;
+    this.sometimes['recovery was checked after a log segment was added or removed']++;
     return countSurvivingWrites(expected, startingState) === undefined
       ? this.#describeMismatch(server, expected, startingState)
       : undefined;
@@ -65,7 +63,7 @@ class CrashConsistencyWatch implements Watch {
   }
 
   tornTailCut(): void {
-    this.sometimes['recovery cut a torn batch off']++;
+    this.sometimes['recovery removed a torn write']++;
   }
 
   #describeMismatch(server: ServerId, expected: DurableDisk, state: RecoveredState): string {

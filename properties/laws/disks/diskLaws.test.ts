@@ -126,7 +126,7 @@ describe('Durable Commits', () => {
     expect(run.starts('b')).toBeUndefined();
     expect(run.watch.sometimes).toEqual({
       'an entry was durable on a quorum': 1,
-      'a leader committed before its own disk had it': 0,
+      'a leader committed an entry before syncing its own copy': 0,
     });
   });
 
@@ -150,7 +150,7 @@ describe('Durable Commits', () => {
     run.writes('a', { entries: [1] });
     expect(run.steps('a', { leadership, commitIndex: 1 })).toBeUndefined();
     expect(run.watch.sometimes).toMatchObject({
-      'a leader committed before its own disk had it': 1,
+      'a leader committed an entry before syncing its own copy': 1,
     });
   });
 });
@@ -259,7 +259,7 @@ describe('Whole Recovery', () => {
     run.watch.folderReplaced?.('a');
     expect(run.starts('a')).toBeUndefined();
     run.watch.tornTailCut?.('a', 7);
-    expect(run.watch.sometimes).toMatchObject({ 'recovery cut a torn batch off': 1 });
+    expect(run.watch.sometimes).toMatchObject({ 'recovery removed a torn write': 1 });
   });
 });
 

@@ -19,7 +19,7 @@ export const durableCommits: Law = {
 class DurableCommitsWatch implements Watch {
   readonly sometimes = {
     'an entry was durable on a quorum': 0,
-    'a leader committed before its own disk had it': 0,
+    'a leader committed an entry before syncing its own copy': 0,
   };
   readonly #disks = new DurableDisks();
   /** The terms of the committed entries, by index. */
@@ -58,7 +58,8 @@ class DurableCommitsWatch implements Watch {
     // committed further entries.
     if (commitIndex >= this.#terms.length) this.#voters = voterSetsOf(configuration);
     const isDurableOnLeader = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
-    if (!isDurableOnLeader) this.sometimes['a leader committed before its own disk had it']++;
+    if (!isDurableOnLeader)
+      this.sometimes['a leader committed an entry before syncing its own copy']++;
     const firstIndex = Math.max(this.#terms.length, log.firstIndex);
     for (let index = firstIndex; index <= commitIndex; index++) {
       this.#terms[index] = log.termAt(index)!;

@@ -82,11 +82,11 @@ const oneChangeAtATime: Law = {
 class OneChangeWatch implements Watch {
   readonly sometimes = {
     'members changed': 0,
-    'newcomers caught up, and got a vote': 0,
-    'two majorities had to agree': 0,
-    'a later leader went on with a change': 0,
-    'a change was taken back': 0,
-    'one server was left': 0,
+    'learners caught up and became voters': 0,
+    'a change of members used joint consensus': 0,
+    'a new leader continued a change of members': 0,
+    'a change of members was cancelled': 0,
+    'a cluster shrank to one member': 0,
   };
 
   step(server: ServerId, { before, after, effects }: ServerStep): string | undefined {
@@ -111,13 +111,14 @@ class OneChangeWatch implements Watch {
     const { sometimes } = this;
     sometimes['members changed']++;
     const isLearning = previous.members.some(({ role }) => role === 'learner');
-    if (isLearning && next.outgoing.length > 0) sometimes['newcomers caught up, and got a vote']++;
-    if (isLearning && next.outgoing.length === 0) sometimes['a change was taken back']++;
-    if (previous.outgoing.length > 0) sometimes['two majorities had to agree']++;
+    if (isLearning && next.outgoing.length > 0) sometimes['learners caught up and became voters']++;
+    if (isLearning && next.outgoing.length === 0) sometimes['a change of members was cancelled']++;
+    if (previous.outgoing.length > 0) sometimes['a change of members used joint consensus']++;
     if (previous.wanted.length > 0 && previous.index < noOpIndex) {
-      sometimes['a later leader went on with a change']++;
+      sometimes['a new leader continued a change of members']++;
     }
-    if (next.outgoing.length === 0 && next.members.length === 1) sometimes['one server was left']++;
+    if (next.outgoing.length === 0 && next.members.length === 1)
+      sometimes['a cluster shrank to one member']++;
   }
 }
 
@@ -134,7 +135,7 @@ const onlyVotersLead: Law = {
   name: 'Only Voters Lead',
   sentence: 'A candidate is a voter, or its removal is not committed yet.',
   watch() {
-    const sometimes = { 'a server was elected that did not found the cluster': 0 };
+    const sometimes = { 'a server that had joined later was elected': 0 };
     const isVoter = ({ id, configuration: config, commitIndex }: ServerContext) =>
       voterSetsOf(config).some((voters) => voters.includes(id)) ||
       (config.retired.includes(id) && config.index > commitIndex);
@@ -151,7 +152,7 @@ const onlyVotersLead: Law = {
         }
         const { founding } = configuration;
         if (isElected && founding !== '' && !founding.split(',').includes(server)) {
-          sometimes['a server was elected that did not found the cluster']++;
+          sometimes['a server that had joined later was elected']++;
         }
         return undefined;
       },

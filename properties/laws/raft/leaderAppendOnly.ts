@@ -27,7 +27,7 @@ interface LeaderLogCopy {
 }
 
 class LeaderAppendOnlyWatch implements Watch {
-  readonly sometimes = { 'a leader appended': 0 };
+  readonly sometimes = { 'a leader appended an entry': 0 };
   readonly #copies = new Map<ServerId, LeaderLogCopy>();
 
   started(server: ServerId): undefined {
@@ -45,7 +45,7 @@ class LeaderAppendOnlyWatch implements Watch {
       this.#copyLog(server, current.log);
       return undefined;
     }
-    if (isLeader) this.sometimes['a leader appended']++;
+    if (isLeader) this.sometimes['a leader appended an entry']++;
     const copy = this.#copies.get(server) ?? this.#copyLog(server, previous.log);
     // The step that deposes a leader may legitimately overwrite entries.
     if (!isLeader) this.#copies.delete(server);

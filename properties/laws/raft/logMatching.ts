@@ -23,7 +23,7 @@ export const logMatching: Law = {
 };
 
 class LogMatchingWatch implements Watch {
-  readonly sometimes = { 'an entry was in two logs': 0, 'a suffix was overwritten': 0 };
+  readonly sometimes = { 'an entry was in two logs': 0, 'the end of a log was overwritten': 0 };
   readonly #seenEntries: Map<number, SeenEntry>[] = [];
 
   started(server: ServerId, { after }: ServerStep): string | undefined {
@@ -44,7 +44,7 @@ class LogMatchingWatch implements Watch {
       }
       if (effect.type !== 'persist' || effect.entries.length === 0) continue;
       if (effect.entries[0]!.index <= previousLog.lastIndex)
-        this.sometimes['a suffix was overwritten']++;
+        this.sometimes['the end of a log was overwritten']++;
       const violation = this.#checkEntries(server, log, effect.entries);
       if (violation !== undefined) return violation;
     }

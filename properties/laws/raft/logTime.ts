@@ -9,14 +9,14 @@ export const logTime: Law = {
   name: 'Log Time',
   sentence: 'Each entry is stamped no earlier than the entry before it.',
   watch() {
-    const sometimes = { 'a leader whose wall clock was behind kept to log time': 0 };
+    const sometimes = { 'a leader’s wall clock was behind the log’s time': 0 };
     return {
       sometimes,
       step(server, { event, before, after }: ServerStep) {
         const { log } = after.context;
         if (log === before!.context.log) return undefined;
         if (event?.type === 'ClientRequest' && event.wallMs < before!.context.log.lastStampMs) {
-          sometimes['a leader whose wall clock was behind kept to log time']++;
+          sometimes['a leader’s wall clock was behind the log’s time']++;
         }
         const fromIndex = Math.max(log.firstIndex, log.lastIndex - checkedEntryCount);
         let stampMs = fromIndex === log.firstIndex ? log.base.stampMs : 0;

@@ -174,7 +174,7 @@ describe('Pieces In Order', () => {
     for (const next of [chunk(5, 0), chunk(5, 10), chunk(5, 0), chunk(6, 0), chunk(6, 10)]) {
       expect(run.steps('b', {}, undefined, [next])).toBeUndefined();
     }
-    expect(run.watch.sometimes).toEqual({ 'a piece of a snapshot followed another': 2 });
+    expect(run.watch.sometimes).toEqual({ 'a snapshot arrived in several chunks': 2 });
   });
 });
 

@@ -95,7 +95,7 @@ export const electionTimeouts: Law = {
 };
 
 class ElectionTimeoutsWatch implements Watch {
-  readonly sometimes = { 'a follower waited anew for its leader': 0 };
+  readonly sometimes = { 'a leader’s message reset an election timer': 0 };
 
   step(server: ServerId, { event, after, effects }: ServerStep): string | undefined {
     const { settings, currentTerm, configuration } = after.context;
@@ -116,7 +116,7 @@ class ElectionTimeoutsWatch implements Watch {
     if (event?.type !== 'AppendEntriesRequest' || event.term !== currentTerm) return undefined;
     if (roleOf(after) !== 'follower') return undefined;
     if (!isTimerReset) return `${server} did not reset its timer for leader ${event.from}`;
-    this.sometimes['a follower waited anew for its leader']++;
+    this.sometimes['a leader’s message reset an election timer']++;
     return undefined;
   }
 }
@@ -129,7 +129,7 @@ export const obeysTimeoutNow: Law = {
 };
 
 class TimeoutNowWatch implements Watch {
-  readonly sometimes = { 'a follower stood for election at its leader’s word': 0 };
+  readonly sometimes = { 'TimeoutNow made a follower start an election': 0 };
 
   step(server: ServerId, { event, before, after }: ServerStep): string | undefined {
     if (event?.type !== 'TimeoutNowRequest' || roleOf(before!) !== 'follower') return undefined;
@@ -140,7 +140,7 @@ class TimeoutNowWatch implements Watch {
     }
     if (!canCampaign(before!.context)) return undefined;
     if (!isCandidate) return `${server} got TimeoutNow, but did not campaign immediately`;
-    this.sometimes['a follower stood for election at its leader’s word']++;
+    this.sometimes['TimeoutNow made a follower start an election']++;
     return undefined;
   }
 }
@@ -161,14 +161,14 @@ export const committedEntriesMatch: Law = {
 };
 
 class CommittedEntriesMatchWatch implements Watch {
-  readonly sometimes = { 'entries came that follow from a committed one': 0 };
+  readonly sometimes = { 'AppendEntries arrived with a committed prevLogIndex': 0 };
 
   step(server: ServerId, { event, before, after, effects }: ServerStep): string | undefined {
     if (event?.type !== 'AppendEntriesRequest') return undefined;
     const { commitIndex } = before!.context;
     const { prevLogIndex, term } = event;
     if (term !== after.context.currentTerm || prevLogIndex > commitIndex) return undefined;
-    this.sometimes['entries came that follow from a committed one']++;
+    this.sometimes['AppendEntries arrived with a committed prevLogIndex']++;
     const isRejected = effects.some(
       (effect) =>
         effect.type === 'send' &&
@@ -192,7 +192,7 @@ export const chunksInOrder: Law = {
 };
 
 class ChunksInOrderWatch implements Watch {
-  readonly sometimes = { 'a piece of a snapshot followed another': 0 };
+  readonly sometimes = { 'a snapshot arrived in several chunks': 0 };
   /** For each server, the index of the snapshot that it is receiving, and the offset reached. */
   readonly #partialSnapshots = new Map<ServerId, { index: number; end: number }>();
 
@@ -219,7 +219,7 @@ class ChunksInOrderWatch implements Watch {
     const before = this.#partialSnapshots.get(server);
     this.#partialSnapshots.set(server, { index, end: offset + bytes.length });
     if (offset === 0) return undefined;
-    this.sometimes['a piece of a snapshot followed another']++;
+    this.sometimes['a snapshot arrived in several chunks']++;
     if (before?.index === index && before.end === offset) return undefined;
     return `${server} puts byte ${offset} of snapshot ${index} after byte ${before?.end ?? 0}`;
   }
@@ -239,7 +239,7 @@ export const unhealthyLeadersHandOver: Law = {
 };
 
 class UnhealthyLeaderWatch implements Watch {
-  readonly sometimes = { 'a leader with a bad disk was about to hand over': 0 };
+  readonly sometimes = { 'a leader with a faulty disk was due to transfer leadership': 0 };
 
   step(server: ServerId, { event, before, after }: ServerStep): string | undefined {
     if (event?.type !== 'timer.heartbeat') return undefined;
@@ -252,7 +252,7 @@ class UnhealthyLeaderWatch implements Watch {
     if (commitIndex < leadership.noOpIndex) return undefined;
     if (!hasResponsiveVoter(context, event.atMs) || after.context.leadership === undefined)
       return undefined;
-    this.sometimes['a leader with a bad disk was about to hand over']++;
+    this.sometimes['a leader with a faulty disk was due to transfer leadership']++;
     if (after.context.leadership.transfer !== undefined) return undefined;
     return `${server} keeps leading with a disk that is ${disk}`;
   }

@@ -20,7 +20,7 @@ interface Indexes {
 }
 
 class MonotonicIndexesWatch implements Watch {
-  readonly sometimes = { 'a server applied more than its snapshot covered': 0 };
+  readonly sometimes = { 'a server applied entries after its snapshot': 0 };
   readonly #indexes = new Map<ServerId, Indexes>();
   /** The index of the newest snapshot in each server's folder. */
   readonly #snapshotIndexes = new Map<ServerId, number>();
@@ -65,7 +65,7 @@ class MonotonicIndexesWatch implements Watch {
     if (index <= indexes.applied) return this.#describeRegression(server, index);
     indexes.applied = index;
     if (this.#snapshotIndexes.has(server)) {
-      this.sometimes['a server applied more than its snapshot covered']++;
+      this.sometimes['a server applied entries after its snapshot']++;
     }
     return undefined;
   }

@@ -45,7 +45,7 @@ interface LeaderTermRecord {
 class ConfirmedReadsWatch implements Watch {
   readonly sometimes = {
     'a read was confirmed while a snapshot was sent': 0,
-    'a read came when a transfer had been given up, where leases hold': 0,
+    'a read followed an aborted transfer, with leases on': 0,
   };
   readonly #leaders = new Map<ServerId, LeaderTermRecord>();
   /** The latest message that each follower has received from each leader. */
@@ -114,7 +114,7 @@ class ConfirmedReadsWatch implements Watch {
     const committed = this.#commitIndex;
     leader.reads.set(batch, { atMs, committed, electedTerm: this.#electedTerm });
     if (settings.leaseReads && leader.hasAbortedTransfer) {
-      this.sometimes['a read came when a transfer had been given up, where leases hold']++;
+      this.sometimes['a read followed an aborted transfer, with leases on']++;
     }
   }
 

@@ -21,7 +21,7 @@ type Outcome = Applied['outcome'];
 
 class EqualStateWatch implements Watch {
   readonly sometimes = {
-    'an entry was answered by two servers': 0,
+    'two servers’ results of an entry were compared': 0,
     'the states of two servers were compared': 0,
   };
   /** For each log index, the first result that any server produced, and that server. */
@@ -36,7 +36,7 @@ class EqualStateWatch implements Watch {
       this.#firstResults[index] = { outcome, server };
       return undefined;
     }
-    if (first.server !== server) this.sometimes['an entry was answered by two servers']++;
+    if (first.server !== server) this.sometimes['two servers’ results of an entry were compared']++;
     if (isSameOutcome(first.outcome, outcome)) return undefined;
     const [actual, expected] = [outcome, first.outcome].map(valueText);
     return `${server} got result ${actual} for entry ${index}, but ${first.server} got ${expected}`;

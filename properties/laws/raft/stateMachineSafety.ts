@@ -20,7 +20,7 @@ class StateMachineSafetyWatch implements Watch {
   readonly sometimes = {
     'an entry was applied by two servers': 0,
     'a snapshot was installed': 0,
-    'a server began from a snapshot': 0,
+    'a server started from a snapshot': 0,
   };
   readonly #committed: { readonly entry: Entry; readonly server: ServerId }[] = [];
   readonly #lastApplied = new Map<ServerId, number>();
@@ -29,7 +29,7 @@ class StateMachineSafetyWatch implements Watch {
     const { base } = after.context.snapshot;
     this.#lastApplied.set(server, base.index);
     if (base.index === 0) return undefined;
-    this.sometimes['a server began from a snapshot']++;
+    this.sometimes['a server started from a snapshot']++;
     return this.#checkSnapshotTerm(server, base);
   }
 

@@ -11,7 +11,7 @@ export const successorIsReady: Law = {
 };
 
 class TransferTargetWatch implements Watch {
-  readonly sometimes = { 'a successor was told': 0 };
+  readonly sometimes = { 'a leader sent TimeoutNow to its successor': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
   /** Servers that restarted with a new data folder. Messages from their peers do not reach them. */
   readonly #replacedServers = new Set<ServerId>();
@@ -30,7 +30,7 @@ class TransferTargetWatch implements Watch {
     if (!this.#replacedServers.has(server)) this.#servers.set(server, after.context);
     for (const effect of effects) {
       if (effect.type !== 'send' || effect.message.type !== 'TimeoutNowRequest') continue;
-      this.sometimes['a successor was told']++;
+      this.sometimes['a leader sent TimeoutNow to its successor']++;
       const successor = this.#servers.get(effect.to);
       // A server in a later term ignores the request, and a new leader may have changed its log.
       if (successor === undefined || successor.currentTerm > currentTerm) continue;

@@ -80,9 +80,9 @@ export function oneOwner(view: ShardView): GroupsLaw {
 
 class OneOwnerWatch implements GroupsWatch {
   readonly sometimes = {
-    'a shard was on its way': 0,
-    'a shard came to another group': 0,
-    'a shard came back to where it had been': 0,
+    'a move of a shard was in progress': 0,
+    'a shard moved to another group': 0,
+    'a shard returned to an earlier owner': 0,
     'two moves were under way at once': 0,
   };
   readonly #view: ShardView;
@@ -164,7 +164,7 @@ class OneOwnerWatch implements GroupsWatch {
 
   #countMoves(): void {
     const moveCount = this.#statuses.all.reduce((sum, [, { open }]) => sum + open.length, 0);
-    if (moveCount > 0) this.sometimes['a shard was on its way']++;
+    if (moveCount > 0) this.sometimes['a move of a shard was in progress']++;
     if (moveCount > 1) this.sometimes['two moves were under way at once']++;
   }
 
@@ -172,9 +172,9 @@ class OneOwnerWatch implements GroupsWatch {
     const pastOwners = this.#pastOwners.get(shard) ?? new Set();
     this.#pastOwners.set(shard, pastOwners);
     if (pastOwners.has(group) && pastOwners.size > 1) {
-      this.sometimes['a shard came back to where it had been']++;
+      this.sometimes['a shard returned to an earlier owner']++;
     } else if (!pastOwners.has(group) && pastOwners.size > 0)
-      this.sometimes['a shard came to another group']++;
+      this.sometimes['a shard moved to another group']++;
     pastOwners.add(group);
   }
 }
@@ -212,7 +212,7 @@ export function planIsCarriedOut(view: ShardView): GroupsLaw {
     sentence:
       'Once the faults are over, each group has the shards that the newest plan assigns it.',
     watch() {
-      const sometimes = { 'a plan came true': 0 };
+      const sometimes = { 'all shards reached their planned owners': 0 };
       const states = new NewestShardStatuses(view);
       return {
         sometimes,
@@ -220,7 +220,8 @@ export function planIsCarriedOut(view: ShardView): GroupsLaw {
         groupLost: (loss) => states.forget(loss),
         isWaiting: () => describePlanMismatch(states.all) !== undefined,
         allLeftAlone() {
-          if (states.all.some(([, { plan }]) => plan.number > 0)) sometimes['a plan came true']++;
+          if (states.all.some(([, { plan }]) => plan.number > 0))
+            sometimes['all shards reached their planned owners']++;
           return describePlanMismatch(states.all);
         },
       };
@@ -257,7 +258,7 @@ export function movesFinish(view: ShardView): GroupsLaw {
     name: 'Nobody Holds for Ever',
     sentence: 'Once the faults are over, no shard stays in migration.',
     watch() {
-      const sometimes = { 'all moves had ended when groups were left alone': 0 };
+      const sometimes = { 'all moves ended after the faults': 0 };
       const states = new NewestShardStatuses(view);
       const openMoves = () =>
         states.all.flatMap(([group, { open }]) => open.map((move) => ({ ...move, group })));
@@ -269,7 +270,7 @@ export function movesFinish(view: ShardView): GroupsLaw {
         allLeftAlone() {
           const [move] = openMoves();
           if (move === undefined) {
-            sometimes['all moves had ended when groups were left alone']++;
+            sometimes['all moves ended after the faults']++;
             return undefined;
           }
           const { first, last, group, to } = move;

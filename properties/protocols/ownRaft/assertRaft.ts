@@ -38,23 +38,18 @@ import { raftScenarios } from '../labScenarios/raft/raftScenarios.js';
 import { reportRun } from '../reportRun.js';
 import { shrinkAcrossSeeds } from '../shrinkAcrossSeeds.js';
 import { directedCases } from './directedCases.js';
-import {
-  runAsynchronously,
-  runSynchronously,
-  type SlicedTest,
-  writeToStderr,
-} from './nodeEventLoop.js';
+import { runAsynchronously, type SlicedTest, writeToStderr } from './nodeEventLoop.js';
 import { createPeerCluster, playPeers, withoutDuplicates } from './peerCluster.js';
 import { PeerLab } from './peerLab.js';
 import { PeerRecorder } from './peerRecorder.js';
 import { peerFaultKinds, peerSchedules } from './peerSchedules.js';
-import { type LabPart, labParts, type MakePeer, type RaftHost, type RaftPeer } from './raftPeer.js';
+import { type LabPart, labParts, type MakePeer } from './raftPeer.js';
 import { type Replay, realClockNote, repeatRemedy } from './realClockNote.js';
 
-/** The options of {@link assertRaft}. */
+/** The options of {@link assertRaftAsync}. */
 export interface RaftTestOptions extends WarningOptions {
   /** Creates a server, at its first start and after each crash. */
-  readonly make: (host: RaftHost) => RaftPeer;
+  readonly make: MakePeer;
   /** The last part to test: 2A elections, 2B the log, 2C persistence, 2D snapshots (default). */
   readonly lab?: '2A' | '2B' | '2C' | '2D';
   /** The names of the scenarios to run, such as `Figure8` (default: all up to `lab`). */
@@ -73,12 +68,6 @@ export interface RaftTestOptions extends WarningOptions {
   onProgress?(message: string): void;
 }
 
-/** The options of {@link assertRaftAsync}. */
-export interface AsyncRaftTestOptions extends Omit<RaftTestOptions, 'make'> {
-  /** Creates a server, at its first start and after each crash. */
-  readonly make: MakePeer;
-}
-
 export interface RaftTestResult {
   readonly runs: number;
   /** The names of the scenarios that passed. */
@@ -88,7 +77,7 @@ export interface RaftTestResult {
   readonly warnings: readonly string[];
 }
 
-type Test = AsyncRaftTestOptions & { readonly lab: LabPart; readonly seed: number };
+type Test = RaftTestOptions & { readonly lab: LabPart; readonly seed: number };
 
 const optionNames: OptionNames<RaftTestOptions> = {
   make: true,
@@ -110,7 +99,7 @@ const parts = {
   '2D': { scenarioCount: 28, situations: ['an applied snapshot'] },
 } as const;
 
-/** An async test lets the event loop turn after this many runs. */
+/** The test lets the event loop turn after this many runs. */
 const runsPerSlice = 50;
 const runsPerProgressLine = 500;
 /** The number of seeds among which a failed scenario's shortest failure is chosen. */
@@ -123,24 +112,9 @@ const smallFaultCount = 4;
 /**
  * Tests a Raft implementation with a random search and with the scenarios of the MIT labs 2A to 2D,
  * in virtual time. Throws `LawBroken` with a shrunk schedule, or a `TypeError` if the
- * implementation does not fit the adapter. For code with promises, use {@link assertRaftAsync}.
+ * implementation does not fit the adapter.
  *
- * @example
- * ```ts
- * import { assertRaft, type RaftHost, type RaftPeer } from 'raftchart/properties';
- *
- * export function testElections(make: (host: RaftHost) => RaftPeer) {
- *   assertRaft({ make, lab: '2A', strict: true, reportDirectory: 'reports' });
- * }
- * ```
- */
-export function assertRaft(options: RaftTestOptions): RaftTestResult {
-  assertTestOptions('assertRaft', options, optionNames);
-  return runSynchronously(testRaft(options, new Warnings(options)));
-}
-
-/**
- * Like {@link assertRaft}, but the servers may use promises, Node's timers and the host's `call`.
+ * The servers may use promises, Node's timers and the host's `call`.
  * An unhandled rejection is a failure, and real input or output is a `TypeError`. Node only.
  *
  * @example
@@ -152,16 +126,12 @@ export function assertRaft(options: RaftTestOptions): RaftTestResult {
  * }
  * ```
  */
-export async function assertRaftAsync(options: AsyncRaftTestOptions): Promise<RaftTestResult> {
+export async function assertRaftAsync(options: RaftTestOptions): Promise<RaftTestResult> {
   assertTestOptions('assertRaftAsync', options, optionNames);
-  return await runAsynchronously(testRaft(options, new Warnings(options), { mustRepeat: true }));
+  return await runAsynchronously(testRaft(options, new Warnings(options)));
 }
 
-function* testRaft(
-  options: AsyncRaftTestOptions,
-  warnings: Warnings,
-  { mustRepeat = false } = {},
-): SlicedTest<RaftTestResult> {
+function* testRaft(options: RaftTestOptions, warnings: Warnings): SlicedTest<RaftTestResult> {
   const { make, lab = '2D', runs = 2_000, seed = 1, replay } = options;
   if (typeof make !== 'function')
     throw new TypeError('make must be a function that creates a server');
@@ -183,7 +153,7 @@ function* testRaft(
     throw new RangeError('there is nothing to test: no run and no scenario');
   if (test.rounds !== undefined && !(Array.isArray(test.rounds) && scenarios.length === 1))
     throw new RangeError('rounds must be a list of numbers, and needs exactly one of `scenarios`');
-  if (mustRepeat && electionTimes(make).join() !== electionTimes(make).join()) {
+  if (electionTimes(make).join() !== electionTimes(make).join()) {
     warnings.add(`runs with the same seed differ: ${repeatRemedy}`);
     warnings.assertNone();
   }

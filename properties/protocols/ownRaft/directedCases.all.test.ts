@@ -4,7 +4,7 @@ import { parseSchedule, scheduleText } from '../../../sim/format/scheduleFormat.
 import { AsyncRaft } from '../../evidence/ownRaft/asyncRaft.js';
 import { exampleRaft, type Omission, omissions } from '../../evidence/ownRaft/omissions.js';
 import { tickRaft } from '../../evidence/ownRaft/tickRaft.js';
-import { assertRaft, assertRaftAsync } from './assertRaft.js';
+import { assertRaftAsync } from './assertRaft.js';
 import { directedCases } from './directedCases.js';
 import { Raft } from './exampleRaft.fixture.js';
 import { runAsynchronously } from './nodeEventLoop.js';
@@ -93,21 +93,26 @@ it.each([
   },
 );
 
-it.each(['RequestVote', 'AppendEntries'])('a save after the response to %s is too late', (type) => {
-  const make = (host: RaftHost): RaftPeer => {
-    const raft: any = new Raft(host);
-    const [handle, { persist }] = [raft[`on${type}`].bind(raft), raft];
-    raft[`on${type}`] = (message: object, from: number) => {
-      raft.persist = () => {};
-      handle(message, from);
-      Object.assign(raft, { persist }).persist();
+it.each(['RequestVote', 'AppendEntries'])(
+  'a save after the response to %s is too late',
+  async (type) => {
+    const make = (host: RaftHost): RaftPeer => {
+      const raft: any = new Raft(host);
+      const [handle, { persist }] = [raft[`on${type}`].bind(raft), raft];
+      raft[`on${type}`] = (message: object, from: number) => {
+        raft.persist = () => {};
+        handle(message, from);
+        Object.assign(raft, { persist }).persist();
+      };
+      return raft;
     };
-    return raft;
-  };
-  expect(() => assertRaft({ make, runs: 1, scenarios: [] })).toThrow(paperRules.persistence);
-});
+    await expect(assertRaftAsync({ make, runs: 1, scenarios: [] })).rejects.toThrow(
+      paperRules.persistence,
+    );
+  },
+);
 
-it('a snapshot must be newer than the applied state, and not only than the own snapshot', () => {
+it('a snapshot must be newer than the applied state, not only than the own snapshot', async () => {
   const make = (host: RaftHost): RaftPeer => {
     const raft: any = new Raft(host);
     const install = raft.onInstallSnapshot.bind(raft);
@@ -117,7 +122,9 @@ it('a snapshot must be newer than the applied state, and not only than the own s
     };
     return raft;
   };
-  expect(() => assertRaft({ make, runs: 1, scenarios: [] })).toThrow(paperRules.snapshot);
+  await expect(assertRaftAsync({ make, runs: 1, scenarios: [] })).rejects.toThrow(
+    paperRules.snapshot,
+  );
 });
 
 it('a correct Raft passes, although it handles only one request in 60 ms', async () => {

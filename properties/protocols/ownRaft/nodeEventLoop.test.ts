@@ -10,7 +10,7 @@ import { gzip, gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { FaultWindow } from '../../../sim/faults/fault.js';
 import { benign } from '../../../sim/schedule.js';
-import { assertRaft, assertRaftAsync } from './assertRaft.js';
+import { assertRaftAsync } from './assertRaft.js';
 import { Raft } from './exampleRaft.fixture.js';
 import type { AsyncRaftHost, AsyncRaftPeer, RaftHost } from './raftPeer.js';
 
@@ -215,33 +215,4 @@ describe('a call', () => {
       'no response to a call of Ping',
     );
   });
-});
-
-it.each<Program>([
-  () => undefined,
-  () => sleep(1),
-  () => new Promise((resolve) => process.nextTick(resolve)),
-  ({ call }) => call(1, { type: 'Ping' }),
-])('the synchronous test refuses async code, which then stops (%#)', async (wait) => {
-  const late = vi.fn();
-  const { make } = optionsOf(async (host) => {
-    await wait(host);
-    setTimeout(late, 1);
-    fail();
-  });
-  expect(() => assertRaft({ make })).toThrow('use `await assertRaftAsync(options)`');
-  await sleep(2).then(() => sleep(2));
-  expect(late).not.toHaveBeenCalled();
-});
-
-it('the synchronous test passes a Raft that does not depend on its async code', () => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const make = (host: RaftHost) => {
-    void Promise.resolve().then(() => {});
-    process.nextTick(() => {});
-    return new Raft(host);
-  };
-  assertRaft({ make, runs: 0, scenarios: ['InitialElection'], strict: true });
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('assertRaftAsync')]]);
 });

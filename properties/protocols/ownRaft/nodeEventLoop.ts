@@ -7,12 +7,11 @@
  * globals, and a crashed server's continuations wait for timers and responses that never come.
  *
  * An async hook sees each of Node's timers, also those of `node:timers/promises` or of a reference
- * that a module took when it loaded. They fire from the virtual clock. In a synchronous test, hooks
- * also detect async code.
+ * that a module took when it loaded. They fire from the virtual clock.
  *
  * Invariant: between two steps, the queues hold no job of a server.
  *
- * V8 does not run jobs from within a job, and a test's body usually is one. Therefore an async test
+ * V8 does not run jobs from within a job, and a test's body usually is one. Therefore the test
  * continues in `setImmediate`. Node's modules load on demand, because browsers import this file.
  */
 import { UndoLog } from '../../../services/replicated/sandbox/patches.js';
@@ -26,7 +25,7 @@ import {
 } from './nodePatches.js';
 import { quarantine, quarantineDescendants } from './nodeQuarantine.js';
 import { adoptTimer, realTimers } from './nodeTimers.js';
-import { AdapterError, asyncRemedy } from './raftPeer.js';
+import { AdapterError } from './raftPeer.js';
 
 type NodeProcess = typeof process & { _tickCallback?(): void };
 
@@ -34,16 +33,12 @@ const nodeProcess: NodeProcess | undefined = globalThis.process?.getBuiltinModul
 
 /** The loop of the server that is taking a step. */
 let current: ServerLoop | undefined;
-let isAsyncTest = false;
-/** Names the first async code that the current synchronous test has met, and has not run. */
-let skippedCode: string | undefined;
 
 /** A step that creates this many promises, ticks and timers is taken for an endless loop. */
 const stepResourcesMax = 200_000;
 
 /** One server's share of the event loop. */
 export class ServerLoop {
-  readonly isAsync = isAsyncTest;
   readonly platform: VirtualPlatform;
   /** The exceptions and unhandled rejections of the current step. */
   readonly errors: unknown[] = [];
@@ -97,7 +92,7 @@ export class ServerLoop {
   }
 
   onResource(type: string, resource: object): void {
-    const isEndless = this.isAsync && ++this.#resourceCount > stepResourcesMax;
+    const isEndless = ++this.#resourceCount > stepResourcesMax;
     if (isEndless) this.#endLoop();
     else this.#resources.push({ type, resource });
     if (type === 'Timeout' || type === 'Immediate') {
@@ -107,7 +102,6 @@ export class ServerLoop {
       const tick = resource as { callback: (...args: unknown[]) => void };
       const { callback } = tick;
       tick.callback = isEndless ? () => {} : (...args) => this.#attempt(() => callback(...args));
-      if (!this.isAsync) skippedCode ??= 'a server uses process.nextTick';
     }
   }
 
@@ -128,13 +122,13 @@ export class ServerLoop {
       const name = type === 'PROMISE' ? undefined : ioNameOf(type, resource);
       if (name !== undefined) this.refuseIo(name);
     }
-    if ((this.#refusal ?? skippedCode) === undefined || resources.length === 0) return;
+    if (this.#refusal === undefined || resources.length === 0) return;
     const loop = current;
     // The quarantine's own promises are not the server's.
     current = undefined;
     for (const { resource } of resources) quarantine(resource);
     current = loop;
-    if (this.#refusal !== undefined) this.afterStep(quarantineDescendants);
+    this.afterStep(quarantineDescendants);
     // Node reports the rejections that the quarantine has just handled.
     this.#runJobs();
   }
@@ -148,7 +142,7 @@ export class ServerLoop {
   }
 
   #runJobs(): void {
-    if (this.isAsync) nodeProcess!._tickCallback!();
+    nodeProcess!._tickCallback!();
   }
 
   #runDeferred(): void {
@@ -159,33 +153,6 @@ export class ServerLoop {
 
 /** A test that yields wherever other code may run. */
 export type SlicedTest<T> = Generator<void, T, void>;
-
-/**
- * Runs a test without its servers' promise jobs. If there are some, a failure proves nothing,
- * and becomes a refusal. Servers that pass do not depend on their jobs, which may be a logger's.
- */
-export function runSynchronously<T>(test: SlicedTest<T>): T {
-  const stopHook = nodeProcess?.getBuiltinModule('node:v8').promiseHooks?.onInit((_, awaited) => {
-    if (awaited !== undefined && current !== undefined)
-      skippedCode ??= 'a server waits for a promise';
-  });
-  try {
-    for (;;) {
-      const next = nodeProcess === undefined ? test.next() : withHooks(() => test.next());
-      if (next.done !== true) continue;
-      if (skippedCode !== undefined)
-        console.warn(`raftchart/testing: some code did not run: ${skippedCode}${asyncRemedy}`);
-      return next.value;
-    }
-  } catch (cause) {
-    if (skippedCode === undefined || cause instanceof AdapterError) throw cause;
-    throw new AdapterError(skippedCode + asyncRemedy, { cause });
-  } finally {
-    stopHook?.();
-    if (skippedCode !== undefined) quarantineDescendants();
-    skippedCode = undefined;
-  }
-}
 
 /** Runs each slice of a test in a turn of its own. Between them, the platform is unchanged. */
 export function runAsynchronously<T>(test: SlicedTest<T>): Promise<T> {
@@ -244,10 +211,8 @@ function withAsyncPlatform<T>(run: () => T): T {
   try {
     undoLog.apply([...ioPatches(() => current), ...sourcePatches(() => current)]);
     syncBuiltinESMExports();
-    isAsyncTest = true;
     return run();
   } finally {
-    isAsyncTest = false;
     undoLog.rollBackTo(0);
     syncBuiltinESMExports();
     restoreWarnings();

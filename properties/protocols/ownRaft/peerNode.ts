@@ -20,7 +20,6 @@ import {
   type ApplyMessage,
   type AsyncRaftHost,
   type AsyncRaftPeer,
-  asyncRemedy,
   type MakePeer,
   type PeerEntry,
 } from './raftPeer.js';
@@ -88,7 +87,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
   readonly calls: PeerCalls;
   readonly #context: PeerContext;
   readonly #loop: ServerLoop = new ServerLoop(this);
-  readonly runsJobs: boolean = this.#loop.isAsync;
+  readonly runsJobs = true;
   #host: AsyncRaftHost | undefined;
   #peer: AsyncRaftPeer | undefined;
   #raftState: Stored;
@@ -148,7 +147,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     this.environment.clock.origin = 0;
     const submission: Submission = { isPending: true };
     this.step({ event: `start(${textOf(command)})` }, () =>
-      this.#await('start', this.#invoke('start', command), (result) => {
+      this.#await(this.#invoke('start', command), (result) => {
         submission.isPending = false;
         const { index, term, isLeader } = Object(result);
         if (isLeader === false) return;
@@ -183,7 +182,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
       apply: ifAlive((message: ApplyMessage) => this.#enqueueApply(message)),
     };
     this.#host = host;
-    this.#await('make', this.#context.make(host), (peer) => (this.#peer = Object(peer)));
+    this.#await(this.#context.make(host), (peer) => (this.#peer = Object(peer)));
   }
 
   protected receive(message: Message): void {
@@ -191,7 +190,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     if (callId < 0) return this.calls.resolve(-callId, JSON.parse(json));
     const sender = this.#context.nodes()[this.environment.ids.indexOf(message.from)]!;
     if (!this.isReady) return sender.calls.fail(callId);
-    this.#await('receive', this.#invoke('receive', JSON.parse(json), sender.number), (response) => {
+    this.#await(this.#invoke('receive', JSON.parse(json), sender.number), (response) => {
       if (callId === 0) return;
       if (response === undefined)
         throw this.#loop.refuse(`receive returned no response to a call of ${type}`);
@@ -239,7 +238,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     this.#savedAtSend = undefined;
     this.#triggers = [];
     try {
-      this.#loop.step([() => this.#await("a timer's callback", run()), () => this.#observe()]);
+      this.#loop.step([() => this.#await(run()), () => this.#observe()]);
     } catch (error) {
       if (error instanceof AdapterError) throw error;
       const text = (error instanceof Error && error.stack) || String(error);
@@ -249,13 +248,10 @@ export class PeerNode extends SimulatedNode implements PeerView {
     return this.#triggers;
   }
 
-  /** Passes on what the function `name` has returned. A rejection stays unhandled, and so fails. */
-  #await(name: string, result: unknown, onResult?: (value: unknown) => void): void {
+  /** Passes on what a server's function has returned. A rejection stays unhandled, and so fails. */
+  #await(result: unknown, onResult?: (value: unknown) => void): void {
     if (!isThenable(result)) return onResult?.(result);
-    if (this.runsJobs) return void Promise.resolve(result).then(onResult);
-    const refusal = this.#loop.refuse(`${name} returned a promise${asyncRemedy}`);
-    result.then(undefined, () => {});
-    throw refusal;
+    void Promise.resolve(result).then(onResult);
   }
 
   #read(name: 'getState' | 'getLog'): unknown {
@@ -358,7 +354,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     const delayMs = this.#context.snapshotDelaysMs[this.number] ?? 0;
     const take = (): void => {
       this.#context.invariants.onSnapshotTaken(entryAt(this, index));
-      this.#await('snapshot', this.#invoke('snapshot', index, snapshotAt(index)));
+      this.#await(this.#invoke('snapshot', index, snapshotAt(index)));
     };
     if (delayMs === 0) this.stepSoon(input, take);
     else this.stepAfter(delayMs, input, () => index > this.#installedIndex && take());
@@ -384,7 +380,6 @@ export class PeerNode extends SimulatedNode implements PeerView {
   }
 
   #call(number: number, request: { readonly type: string }): Promise<any> {
-    if (!this.runsJobs) throw this.#loop.refuse(`call returns a promise${asyncRemedy}`);
     const to = this.#receiverOf('call', number, request);
     const [{ type }, json] = [request, JSON.stringify(request)];
     return new Promise((resolve) => {

@@ -84,9 +84,6 @@ export type MakePeer = (host: AsyncRaftHost) => AsyncRaftPeer | PromiseLike<Asyn
 /** A wrong use of the adapter. It ends the test, because no schedule is needed to explain it. */
 export class AdapterError extends TypeError {}
 
-/** Ends the message with which the synchronous test refuses async code. */
-export const asyncRemedy = ', but assertRaft is synchronous: use `await assertRaftAsync(options)`';
-
 /** The parts of the Raft lab: elections, the log, persistence and snapshots. */
 export const labParts = ['2A', '2B', '2C', '2D'] as const;
 

@@ -183,7 +183,7 @@ describe('processes that host machines', () => {
       expect.arrayContaining([
         'a gift was acknowledged',
         'a stamped command was applied',
-        'a shard came to another group',
+        'a shard moved to another group',
       ]),
     );
   });

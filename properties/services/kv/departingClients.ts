@@ -38,7 +38,7 @@ export class DepartingClients {
   readonly #context: WorkloadContext;
   readonly #pending = new Set<Departure>();
   readonly #lastIndexes = new Map<string, number>();
-  readonly #sometimes = { 'an element returned after its client had left': 0 };
+  readonly #sometimes = { 'a popped element was put back after its client disconnected': 0 };
   #violation: string | undefined;
 
   constructor(context: WorkloadContext) {
@@ -90,7 +90,7 @@ export class DepartingClients {
         if (!Array.isArray(reply) || mayBeSent) return end();
         if (reply.join() === `${key}!,y,z`) {
           if (entriesMs.length > 1)
-            this.#sometimes['an element returned after its client had left']++;
+            this.#sometimes['a popped element was put back after its client disconnected']++;
           return end();
         }
         if (readCount < readsMax) return verifyLater(readCount + 1);

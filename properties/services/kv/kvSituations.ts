@@ -78,7 +78,7 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
         called <= item.returned! &&
         keysOf(commands).includes(item.commands[0]![1]!),
     ),
-  'a key expired under a reader': observesExpiry,
+  'a client read a key that had expired': observesExpiry,
   'KEYS listed keys': (item) =>
     isNamed(item, 'KEYS') && Array.isArray(item.output) && item.output.length > 0,
   'SCAN listed keys': (item) =>

@@ -23,7 +23,7 @@ describe('the search of a sharded state machine', () => {
     const { sometimes } = assertShardLaws({ stateMachine: sums, ...requests, runs });
     expect(sometimes['a history was strictly serializable']).toBeGreaterThan(runs / 2);
     if (triesAll) expect(sometimes['commands shared a batch']).toBeGreaterThan(0);
-    expect(sometimes['a shard came to another group']).toBeGreaterThan(0);
+    expect(sometimes['a shard moved to another group']).toBeGreaterThan(0);
   });
 
   it('finds a machine that loses the shards it receives', slow, () => {

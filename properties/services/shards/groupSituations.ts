@@ -56,10 +56,10 @@ export function clusterSituations(view: ShardView, schedule: GroupsSchedule): Gr
     sentence: 'Groups leave, are lost and are recovered.',
     watch() {
       const sometimes = {
-        'the planner left': 0,
+        'the group that holds the shard plan was removed': 0,
         'a lost group was given up, and its shards got new owners': 0,
         'shards moved between groups whose clocks differ': 0,
-        'a thrifty cluster went on under a lasting fault': 0,
+        'thrifty replication made progress under a permanent fault': 0,
       };
       const states = new NewestShardStatuses(view);
       return {
@@ -76,11 +76,11 @@ export function clusterSituations(view: ShardView, schedule: GroupsSchedule): Gr
         allLeftAlone() {
           const plans = states.all.map(([, { plan }]) => plan);
           if (plans.some(({ takeovers, lost }) => takeovers !== undefined && lost === undefined))
-            sometimes['the planner left']++;
+            sometimes['the group that holds the shard plan was removed']++;
           if (plans.some((plan) => lastRecoveryOf(plan) !== undefined && plan.lost !== undefined))
             sometimes['a lost group was given up, and its shards got new owners']++;
           if (schedule.settings?.thrifty === true && hasPermanentFault(schedule))
-            sometimes['a thrifty cluster went on under a lasting fault']++;
+            sometimes['thrifty replication made progress under a permanent fault']++;
           return undefined;
         },
       };

@@ -93,7 +93,7 @@ describe('one move', () => {
         const windows = [{ at, dur: 160, group, fault }];
         const run = playShards({ schedule: { ...schedule, windows }, seed: 1 });
         expect(run.violations, `at ${at} ms`).toEqual([]);
-        expect(run.sometimes['a shard came to another group'], `at ${at} ms`).toBe(4);
+        expect(run.sometimes['a shard moved to another group'], `at ${at} ms`).toBe(4);
       }
     },
   );

@@ -75,7 +75,7 @@ describe('X1: the planner group', () => {
       seed: 1,
     });
     expect(run.violations).toEqual([]);
-    expect(run.sometimes['a plan came true']).toBe(1);
+    expect(run.sometimes['all shards reached their planned owners']).toBe(1);
     expect(longestWait(run, [3, 4, 5, 6, 7], downMs, downMs + 900)).toBeLessThan(300);
   });
 
@@ -93,7 +93,7 @@ describe('X1: the planner group', () => {
         seed: 2,
       });
       expect(run.violations).toEqual([]);
-      expect(run.sometimes['a plan came true']).toBe(1);
+      expect(run.sometimes['all shards reached their planned owners']).toBe(1);
     }
   });
 });
@@ -117,7 +117,7 @@ it('X2: a destination group is down, and all other shards are served', () => {
     seed: 1,
   });
   expect(run.violations).toEqual([]);
-  expect(run.sometimes['a plan came true']).toBe(1);
+  expect(run.sometimes['all shards reached their planned owners']).toBe(1);
   expect(longestWait(run, [0, 1, 2, 3, 4, 5], balancedMs, balancedMs + 900)).toBeLessThan(300);
 });
 
@@ -131,6 +131,6 @@ it('X3: a shard moves back and forth, and clients have stale routes', () => {
   }));
   const run = playShards({ schedule: { ...schedule, load: [...adds, ...moves] }, seed: 1 });
   expect(run.violations).toEqual([]);
-  expect(run.sometimes['a shard came back to where it had been']).toBeGreaterThan(15);
+  expect(run.sometimes['a shard returned to an earlier owner']).toBeGreaterThan(15);
   expect(run.history.every(({ outcome }) => outcome === 'done')).toBe(true);
 });

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
 import { eventually } from '../../../testSupport/eventually.js';
 import type { KvServer } from '../../platform/host/hostProcess.js';
-import { foundKvServer, groupFolder } from '../../platform/host/nodeDataFolder.js';
+import { groupFolder } from '../../platform/host/nodeDataFolder.js';
 import type { KvServerOptions } from '../../platform/host/serverOptions.js';
 import { kvServer } from './nodeKvServer.js';
 
@@ -18,8 +18,8 @@ let options: KvServerOptions;
 let server: KvServer;
 let client: Redis;
 
-async function start(): Promise<void> {
-  server = kvServer(options);
+async function start(firstStart: { readonly bootstrap?: true } = {}): Promise<void> {
+  server = kvServer({ ...options, ...firstStart });
   await promisify((done: (error?: Error) => void) => server.start(done))();
   client = new Redis(options.redisPort);
   client.on('error', () => {});
@@ -37,7 +37,6 @@ beforeAll(async () => {
     servers: { s1: `127.0.0.1:${ports[index]}` },
     folder: groupFolder(folder, index + 1),
   }));
-  for (const group of groups) await promisify(foundKvServer)({ id: 's1', ...group });
   const dataBytesMax = 1_000_000;
   options = {
     id: 's1',
@@ -46,7 +45,7 @@ beforeAll(async () => {
     redisPort: redisPort!,
     dataBytesMax,
   };
-  await start();
+  await start({ bootstrap: true });
 });
 
 afterAll(async () => {

@@ -436,7 +436,7 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       isFull,
       keysByGroup: isStore ? Object.fromEntries(keys) : {},
       redis: statistics,
-      admin: isStore ? undefined : statistics,
+      isAdminPort: !isStore,
     };
   }
 

@@ -6,15 +6,14 @@ import { bootstrapStore } from '../../../actors/bootstrap.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../../actors/store/wal/walIdentity.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
-import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { groupNumberMax } from '../sharding/admin/groupName.js';
 
-/** The content of a data folder: either nothing (`empty`) or a bootstrapped server (`founded`). */
+/** The content of a data folder: either nothing or a bootstrapped server. */
 export type FolderContent =
   | { readonly type: 'empty' }
   | {
-      readonly type: 'founded';
+      readonly type: 'bootstrapped';
       readonly cluster: string;
       readonly id: ServerId;
       /** Whether the membership has changed since bootstrap. */
@@ -46,7 +45,7 @@ export function inspectFolder(
 function contentOf(file: string, bytes: Uint8Array): FolderContent | Error {
   try {
     const { clusterId, serverId, membersChanged } = decodeIdentity(file, bytes);
-    const content = { type: 'founded', cluster: clusterId, id: serverId } as const;
+    const content = { type: 'bootstrapped', cluster: clusterId, id: serverId } as const;
     return membersChanged === true ? { ...content, membersChanged } : content;
   } catch (error) {
     return error as Error;
@@ -58,7 +57,7 @@ export interface GroupFolder {
   /** The number in the group's name: 2 for `main/2`. */
   readonly number: number;
   readonly folder: string;
-  readonly content: FolderContent & { readonly type: 'founded' };
+  readonly content: FolderContent & { readonly type: 'bootstrapped' };
 }
 
 /** Returns the folder of a group's server, given the folder of the first group. */
@@ -85,7 +84,7 @@ export function inspectGroups(
       const subfolder = groupFolder(folder, groupNumber);
       inspectFolder(subfolder, (error, content) => {
         if (error !== undefined) return done(error, []);
-        if (content.type === 'founded')
+        if (content.type === 'bootstrapped')
           groups.push({ number: groupNumber, folder: subfolder, content });
         inspectNext();
       });
@@ -95,7 +94,7 @@ export function inspectGroups(
 }
 
 /** The options for bootstrapping a server: its id, its cluster and its data folder. */
-export interface KvFounding {
+export interface GroupFolderOptions {
   readonly id: ServerId;
   readonly cluster: string;
   /** The addresses (`host:port`) of all initial servers, by server id. */
@@ -103,16 +102,11 @@ export interface KvFounding {
   readonly folder: string;
 }
 
-const knownKvFoundingOptions: KnownOptions<KvFounding> = {
-  id: true,
-  cluster: true,
-  servers: true,
-  folder: true,
-};
-
 /** Bootstraps a server of a new cluster in an empty folder. Fails if the folder is in use. */
-export function foundKvServer(options: KvFounding, done: (error: Error | undefined) => void): void {
-  assertKnownOptions('foundKvServer', options, knownKvFoundingOptions);
+export function bootstrapGroupFolder(
+  options: GroupFolderOptions,
+  done: (error: Error | undefined) => void,
+): void {
   const { id, cluster, servers, folder } = options;
   const store = walStore({ disk: nodeDisk(folder) });
   store.open((error, { identity }) => {

@@ -1,5 +1,6 @@
 /** The options of a server process. */
 import type { TlsSource } from '../../../actors/transport/tcp/nodeTls.js';
+import type { KnownOptions } from '../../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import type { Settings } from '../../../machines/state/settings.js';
 import type { RedisTlsSource } from '../redis/platform.js';
@@ -74,7 +75,25 @@ export interface HostOptions {
   readonly holdLevel?: number | undefined;
 }
 
+export const knownHostOptions: KnownOptions<HostOptions> = {
+  id: true,
+  password: true,
+  acl: true,
+  noPasswordBeyondLoopback: true,
+  tls: true,
+  clientToken: true,
+  previousSecret: true,
+  plainTextBeyondLoopback: true,
+  dataBytesMax: true,
+  drainMs: true,
+  settings: true,
+  protocolTrace: true,
+  holdLevel: true,
+};
+
 export interface KvServerOptions extends KvGroupOptions, HostOptions {
+  /** Whether to initialize the folders as a server of a new cluster. For the first start only. */
+  readonly bootstrap?: boolean | undefined;
   /** Further groups that this process hosts behind the same Redis port. Default: none. */
   readonly groups?: readonly KvGroupOptions[] | undefined;
   /** The host for Redis clients. Default: 127.0.0.1. */

@@ -5,7 +5,6 @@ import { sharded } from '../../platform/sharding/shards/sharded.js';
 import { ShardedClient } from '../../platform/sharding/shards/shardedClient.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { replicate } from '../replicate.js';
-import { replicateStrict } from '../strictTypes.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import type { FeedOptions } from './feedTypes.js';
@@ -20,7 +19,7 @@ const m = setup({}).createMachine({
   },
 });
 const edition = (options: object = {}) =>
-  replicateStrict(
+  replicate(
     { m, other: m },
     {
       feeds: { m: true, other: true },

@@ -292,7 +292,8 @@ describe('an actor on a cluster in this process', () => {
   });
 
   it('has the types of its machine', () => {
-    type Logic = ReturnType<typeof machines.actor<'order'>>;
+    const logic = () => machines.actor(cluster, 'order', 'k');
+    type Logic = ReturnType<typeof logic>;
     expectTypeOf<EventFromLogic<Logic>['type']>().toEqualTypeOf<
       'add' | 'pay' | 'break' | 'hurry'
     >();

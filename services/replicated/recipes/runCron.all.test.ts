@@ -7,7 +7,7 @@ import {
   SimulatedClients,
 } from '../testSupport/simulatedClients.fixture.js';
 import { type Cron, cron } from './cron.js';
-import { every, type Run, type RunCronOptions, runCron, type Work } from './runCron.js';
+import { type CronCall, every, type RunCronOptions, runCron, type Work } from './runCron.js';
 
 function start(program: Program, work: Work, options: Partial<RunCronOptions> = {}) {
   const { clock } = program;
@@ -18,7 +18,7 @@ function start(program: Program, work: Work, options: Partial<RunCronOptions> = 
 /** Starts two runners of the same job, and records every run. */
 function startTwoRunners(
   cluster: SimulatedClients,
-  work: (program: Program, run: Run) => Promise<void> | void,
+  work: (program: Program, run: CronCall) => Promise<void> | void,
   options: Partial<RunCronOptions> = {},
 ) {
   const programs = [cluster.program(), cluster.program()] as const;
@@ -52,7 +52,7 @@ describe('a job', () => {
 
   it('continues when a runner dies, and does not repeat its tick with atMostOnce', async () => {
     const cluster = new SimulatedClients({ cron });
-    const kill = (program: Program, { tickMs }: Run) => {
+    const kill = (program: Program, { tickMs }: CronCall) => {
       if (tickMs === beginningMs + 2_000) program.kill();
     };
     const { programs, runs } = startTwoRunners(cluster, kill, { delivery: 'atMostOnce' });
@@ -75,7 +75,7 @@ describe('a job', () => {
       const cluster = new SimulatedClients({ cron });
       const ticks: number[] = [];
       for (const program of Array.from({ length: 6 }, () => cluster.program())) {
-        const work = ({ tickMs }: Run) => {
+        const work = ({ tickMs }: CronCall) => {
           ticks.push(tickMs - beginningMs);
           if (ticks.at(-1) === 2_000) program.kill();
         };
@@ -93,7 +93,7 @@ describe('a job', () => {
   ])('%s', async (_, isAborted) => {
     const cluster = new SimulatedClients({ cron });
     const [controller, ticks] = [new AbortController(), [] as number[]];
-    const fail = ({ tickMs, signal }: Run) => {
+    const fail = ({ tickMs, signal }: CronCall) => {
       ticks.push(tickMs);
       if (isAborted) controller.abort();
       throw signal.reason ?? new Error('broken');
@@ -111,7 +111,7 @@ describe('a job', () => {
     async (delivery) => {
       const cluster = new SimulatedClients({ cron });
       let hasDied = false;
-      const kill = (program: Program, { tickMs }: Run) => {
+      const kill = (program: Program, { tickMs }: CronCall) => {
         if (hasDied || tickMs !== beginningMs + 2_000) return;
         hasDied = true;
         program.kill();
@@ -136,8 +136,8 @@ describe('a job', () => {
       const cluster = new SimulatedClients({ cron });
       const [program, controller] = [cluster.program(), new AbortController()];
       const [ticks, blocked] = [[] as number[], new Subject<void>()];
-      const note = ({ tickMs }: Run) => ticks.push(tickMs - beginningMs);
-      const work = async (run: Run) => {
+      const note = ({ tickMs }: CronCall) => ticks.push(tickMs - beginningMs);
+      const work = async (run: CronCall) => {
         if (note(run) > 1) return;
         program.pause();
         await firstValueFrom(blocked);
@@ -167,7 +167,7 @@ describe('a job', () => {
       const [alice, bob] = [cluster.program(), cluster.program()];
       const [ticks, blocked] = [[] as number[], new Subject<void>()];
       const options = { schedule: every(2_000) };
-      const work = async ({ tickMs }: Run) => {
+      const work = async ({ tickMs }: CronCall) => {
         if (ticks.push(tickMs - beginningMs) > 1) return;
         alice.pause();
         await firstValueFrom(blocked);
@@ -188,7 +188,7 @@ describe('a job', () => {
     const cluster = new SimulatedClients({ cron });
     const [alice, bob] = [cluster.program(), cluster.program()];
     let failedMs = 0;
-    const fail = ({ tickMs }: Run) => {
+    const fail = ({ tickMs }: CronCall) => {
       failedMs = tickMs;
       return Promise.reject(new Error('broken'));
     };
@@ -196,7 +196,7 @@ describe('a job', () => {
       'broken',
     );
     await cluster.runUntil(600);
-    const runs: Run[] = [];
+    const runs: CronCall[] = [];
     void start(bob, (run) => void runs.push(run), { delivery: 'atLeastOnce' });
     await cluster.runUntil(3_000);
     await failed;
@@ -209,7 +209,7 @@ describe('a job', () => {
     const ticks: (number | string)[] = [];
     const abortController = new AbortController();
     const schedule = every(2_000);
-    const work = (by: string) => (run: Run) => void ticks.push(run.tickMs - beginningMs, by);
+    const work = (by: string) => (run: CronCall) => void ticks.push(run.tickMs - beginningMs, by);
     const long = { schedule, leaseMs: 60_000 };
     const ended = start(alice, work('one'), { ...long, signal: abortController.signal });
     // The claim has been sent, and its response has not arrived.

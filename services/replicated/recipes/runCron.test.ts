@@ -4,7 +4,7 @@ import { ManualClock } from '../../../testSupport/manualClock.js';
 import { slow } from '../../../testSupport/sampling.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { type CronEvent, cron } from './cron.js';
-import { every, type Run, runCron, runnerOf } from './runCron.js';
+import { type CronCall, every, runCron, runnerOf } from './runCron.js';
 
 it(
   'a runner that waits for a distant tick takes over the tick that another one owes',
@@ -48,7 +48,7 @@ it('a runner that loses its claim does not repeat it, and claims later ticks', s
       if (event.type === 'claim') claims.push(event.claim);
       return logic.execute(event, options);
     };
-    const work = ({ tickMs }: Run): void => {
+    const work = ({ tickMs }: CronCall): void => {
       ticks.push(tickMs);
       winners.push(runner);
       stop.abort();
@@ -119,7 +119,7 @@ it.each([
       const run = type === 'claim' ? { claim, token: 1, tickMs: 0, mayRepeat: true } : undefined;
       return { snapshot: { context: { lastMs: -1, lastToken: 0, run } } };
     };
-    const work = ({ signal }: Run) =>
+    const work = ({ signal }: CronCall) =>
       new Promise<void>((resolve) => {
         signal.addEventListener('abort', () => resolve(controller.abort()));
       });

@@ -9,14 +9,14 @@ import { mayBeLate, type OwnerOptions, RecipeClient } from './recipeClient.js';
 /** The XState actor logic that represents one replicated cron job. */
 export type CronLogic = ReplicatedLogic<Cron>;
 
-export interface Schedule {
+export interface CronSchedule {
   /** Returns the first scheduled time after `ms`, in ms since the Unix epoch. Must be pure. */
   next(ms: number): number;
 }
 
 export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   /** When to run, such as `every(60_000)`. */
-  readonly schedule: Schedule;
+  readonly schedule: CronSchedule;
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
   /**
@@ -37,7 +37,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
 }
 
 /** The argument that a cron job's function receives for each run. */
-export interface Run {
+export interface CronCall {
   /** The scheduled time, in Unix ms. A late run also covers later runs that are already due. */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run, even one for the same `tickMs`. */
@@ -47,7 +47,7 @@ export interface Run {
 }
 
 /** The function that a cron job runs. If it returns a promise, the run lasts until that settles. */
-export type Work = (run: Run) => unknown;
+export type Work = (run: CronCall) => unknown;
 
 const graceMsDefault = 5_000;
 /** The limit keeps a tick that kills its runners from blocking all later ticks. */
@@ -56,7 +56,7 @@ const repeatsMaxDefault = 3;
 const sleepMsMax = 60_000;
 
 /** Returns a schedule that fires every `periodMs`, counted from the Unix epoch plus `offsetMs`. */
-export function every(periodMs: number, offsetMs = 0): Schedule {
+export function every(periodMs: number, offsetMs = 0): CronSchedule {
   if (!(Number.isSafeInteger(periodMs) && periodMs >= 1 && Number.isSafeInteger(offsetMs))) {
     throw new RangeError(
       `every: ${periodMs} and ${offsetMs} must be integers, the period at least 1`,

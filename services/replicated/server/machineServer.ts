@@ -33,12 +33,6 @@ export interface ServeMachinesOptions extends HostOptions {
    * Default: `adminHost` and `adminPort`. A wildcard host is replaced by the Raft address's host.
    */
   readonly announce?: string | undefined;
-  /** @deprecated Use `adminPort`. */
-  readonly redisPort?: number | undefined;
-  /** @deprecated Use `adminHost`. */
-  readonly redisHost?: string;
-  /** @deprecated Use `adminTls`. */
-  readonly redisTls?: ServeMachinesOptions['adminTls'];
 }
 
 /**

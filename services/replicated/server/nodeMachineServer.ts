@@ -27,8 +27,7 @@ export async function startMachineServer(
   options: ServeMachinesOptions,
   startLogging: (process: MachineProcess) => () => void = () => () => {},
 ): Promise<MachineServer & HasMonitoredSource> {
-  const { folder, adminPort = options.redisPort } = options;
-  const redisTls = options.adminTls ?? options.redisTls;
+  const { folder, adminPort, adminTls: redisTls } = options;
   const commandPort = adminPort === undefined ? undefined : 'admin port';
   assertNoOpenPort({ ...options, redisTls }, { commandPort });
   if (options.bootstrap === true) await bootstrapGroups(options);
@@ -47,7 +46,7 @@ export async function startMachineServer(
     ...first,
     groups,
     redisPort: adminPort ?? 0,
-    redisHost: options.adminHost ?? options.redisHost,
+    redisHost: options.adminHost,
     redisTls,
   };
   const process = new MachineProcess(machines, processOptions, {

@@ -1,12 +1,13 @@
 /** `serveMachines`: the library form of `raftchart serve --machines`. */
 
 import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/knownOptions.js';
+import { knownHostOptions } from '../../platform/host/serverOptions.js';
 import { logByDefault } from '../../platform/operations/monitoring/nodeLogging.js';
 import type { Replicated } from '../replicate.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
 
 const knownOptions: KnownOptions<ServeMachinesOptions> = {
-  id: true,
+  ...knownHostOptions,
   folder: true,
   listen: true,
   cluster: true,
@@ -17,21 +18,6 @@ const knownOptions: KnownOptions<ServeMachinesOptions> = {
   adminHost: true,
   adminTls: true,
   announce: true,
-  redisPort: true,
-  redisHost: true,
-  redisTls: true,
-  password: true,
-  acl: true,
-  noPasswordBeyondLoopback: true,
-  tls: true,
-  clientToken: true,
-  previousSecret: true,
-  plainTextBeyondLoopback: true,
-  dataBytesMax: true,
-  drainMs: true,
-  settings: true,
-  protocolTrace: true,
-  holdLevel: true,
 };
 
 /**

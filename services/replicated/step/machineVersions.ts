@@ -24,13 +24,13 @@ import type { HostedMachine } from './evaluation/hostedMachine.js';
 import type { ExplicitCause } from './workflows.js';
 
 /** The state of an instance that was written by an earlier version of the machines. */
-export interface OldInstance {
-  readonly machine: string;
+export interface OldInstance<Name extends string = any, Context = any> {
+  readonly machine: Name;
   readonly key: string;
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly value: StateValue;
   /** The instance's context, in the shape that the earlier version used. */
-  readonly context: any;
+  readonly context: Context;
   readonly output?: unknown;
   readonly error?: unknown;
   /** For each history state, the ids of the states to return to. */

@@ -21,7 +21,7 @@ import {
 } from '../../../../services/replicated/model/state/shardMapping.js';
 import type { Replicated } from '../../../../services/replicated/replicate.js';
 import {
-  type ConnectedClient,
+  type MachinesClient,
   machinesClient,
 } from '../../../../services/replicated/server/client/machinesClient.js';
 import { RemoteGroups } from '../../../../services/replicated/server/client/remoteGroups.js';
@@ -117,7 +117,7 @@ export class HostCluster {
   readonly #moves: { readonly fromMs: number; untilMs: number }[] = [];
   #context!: WorkloadContext;
   #operator!: KvOperator;
-  #reader: ConnectedClient | undefined;
+  #reader: MachinesClient | undefined;
   #clientCount = 0;
   #skippedMs = 0;
   #stepMs = 0;
@@ -248,7 +248,7 @@ export class HostCluster {
   }
 
   /** Returns the client of `connect`, which lacks the machines' code. */
-  connectWithoutCode(version: number): Promise<ConnectedClient> {
+  connectWithoutCode(version: number): Promise<MachinesClient> {
     const openPort = (name: string) => this.#portTo(name, () => true);
     const groups = new RemoteGroups({
       group: groupNames[0],

@@ -11,7 +11,7 @@ import {
   replicate,
   unnamedSiblingsOption,
 } from '../../../../services/replicated/replicate.js';
-import type { ConnectedClient } from '../../../../services/replicated/server/client/machinesClient.js';
+import type { MachinesClient } from '../../../../services/replicated/server/client/machinesClient.js';
 import {
   type ActivityWorkerOptions,
   startWorker,
@@ -36,7 +36,7 @@ export function nearBurst(dice: Dice, ms: number): number {
 export interface World {
   readonly cluster: HostCluster;
   /** The client of `connect`, which all workloads share. A run of the store has none. */
-  readonly client: ConnectedClient;
+  readonly client: MachinesClient;
   /** The same client. Its calls outlast the faults, and wait while a fault fills the memory. */
   readonly connection: ActorConnection;
   readonly faults: {

@@ -6,9 +6,9 @@ import { type Codec, jsonCodec } from '../../../../actors/applying/stateMachine.
 import type { Link } from '../../../../actors/observing/linkOperators.js';
 import type { RaftError } from '../../../../actors/raftError.js';
 import {
+  type BootstrapOptions,
   bootstrapServer,
   createServer,
-  type FoundOptions,
   internalsOf,
   joinServer,
   type Server,
@@ -196,7 +196,7 @@ export class EmbeddedCluster extends VirtualNode {
     return server;
   }
 
-  async #startOnWrongStore(member: FoundOptions): Promise<void> {
+  async #startOnWrongStore(member: BootstrapOptions): Promise<void> {
     const { clock, dice } = this;
     const defer = (run: () => void) => clock.defer(run);
     const mistake = dice.pick([

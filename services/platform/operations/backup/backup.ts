@@ -1,7 +1,7 @@
 /** The promise-based API for backup and restore. `backupReader.ts` explains the technique. */
 
 import { systemRandom } from '../../../../actors/basics/random.js';
-import { type FoundOptions, randomStoreId } from '../../../../actors/bootstrap.js';
+import { type BootstrapOptions, randomStoreId } from '../../../../actors/bootstrap.js';
 import { portOfClient } from '../../../../actors/client/createClient.js';
 import type { RequestPort } from '../../../../actors/client/sessionClient.js';
 import { internalsOf, type ServerInternals } from '../../../../actors/server.js';
@@ -108,7 +108,7 @@ export async function inspectBackup(open: OpenBackup): Promise<VerifiedBackup> {
 }
 
 /** Options for {@link restoreServer}. */
-export interface RestoreServerOptions extends FoundOptions {
+export interface RestoreServerOptions extends BootstrapOptions {
   /** Opens the backup to restore, for example `() => createReadStream('orders.backup')`. */
   readonly backup: OpenBackup;
   /** The group to restore, if the backup has several. Groups keep their names. */

@@ -325,21 +325,28 @@ const kvMetrics: readonly Metric<KvObservation>[] = [
     'Whether writes are rejected because this or another server is over maxmemory.',
     (kv) => kv.isFull,
   ],
-  ['admin_clients', 'Clients of the admin port.', (kv) => kv.admin?.clients],
-  ['admin_clients_limit', 'The most clients of the admin port.', (kv) => kv.admin?.clientsMax],
-  ['admin_connections_total', 'Connections to the admin port.', (kv) => kv.admin?.connections],
-  ['admin_commands_total', 'Commands on the admin port.', (kv) => kv.admin?.commands],
+  ['admin_clients', 'Clients of the admin port.', (kv) => adminOf(kv)?.clients],
+  ['admin_clients_limit', 'The most clients of the admin port.', (kv) => adminOf(kv)?.clientsMax],
+  ['admin_connections_total', 'Connections to the admin port.', (kv) => adminOf(kv)?.connections],
+  ['admin_commands_total', 'Commands on the admin port.', (kv) => adminOf(kv)?.commands],
   [
     'admin_denied_commands_total',
     'Admin commands that the ACL denied.',
-    (kv) => kv.admin?.deniedCommands,
+    (kv) => adminOf(kv)?.deniedCommands,
   ],
-  ['redis_clients', 'Connected Redis clients.', (kv) => kv.redis.clients],
-  ['redis_clients_limit', 'The value of maxclients.', (kv) => kv.redis.clientsMax],
-  ['redis_connections_total', 'Connections to the Redis port.', (kv) => kv.redis.connections],
-  ['redis_commands_total', 'Redis commands of any kind.', (kv) => kv.redis.commands],
-  ['redis_denied_commands_total', 'Commands that the ACL denied.', (kv) => kv.redis.deniedCommands],
+  ['redis_clients', 'Connected Redis clients.', (kv) => redisOf(kv)?.clients],
+  ['redis_clients_limit', 'The value of maxclients.', (kv) => redisOf(kv)?.clientsMax],
+  ['redis_connections_total', 'Connections to the Redis port.', (kv) => redisOf(kv)?.connections],
+  ['redis_commands_total', 'Redis commands of any kind.', (kv) => redisOf(kv)?.commands],
+  [
+    'redis_denied_commands_total',
+    'Commands that the ACL denied.',
+    (kv) => redisOf(kv)?.deniedCommands,
+  ],
 ];
+
+const adminOf = (kv: KvObservation) => (kv.isAdminPort === true ? kv.redis : undefined);
+const redisOf = (kv: KvObservation) => (kv.isAdminPort === true ? undefined : kv.redis);
 
 /** The security statistics of a Raft or Redis port: rejections and certificate expiry times. */
 interface PortStatistics {

@@ -77,8 +77,8 @@ export interface KvObservation {
   readonly isFull: boolean;
   readonly keysByGroup: Readonly<Record<string, number>>;
   readonly redis: RedisStatistics;
-  /** The same statistics, if the port serves only administration. */
-  readonly admin?: RedisStatistics | undefined;
+  /** Whether that port serves only administration, as on a server of actors. */
+  readonly isAdminPort?: boolean;
 }
 
 /** The state and the totals of a Redis front end. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createActor, createMachine, setup } from 'xstate';
+import { type AnyStateMachine, assign, createActor, createMachine, setup } from 'xstate';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { eventually } from '../../../../testSupport/eventually.js';
 import { slow } from '../../../../testSupport/sampling.js';
@@ -57,12 +57,12 @@ function migrate(old: OldInstance): OldInstance {
   return { ...old, value, context: { kinds: new Map([['any', cups]]) } };
 }
 
-const onlyOne = replicate({ m: first as never }, { traps: true });
+const onlyOne = replicate({ m: first as AnyStateMachine }, { traps: true });
 const both = replicate(
-  { m: second as never },
+  { m: second as AnyStateMachine },
   { version: 2, before: onlyOne, migrate, traps: true },
 ) as Replicated<any>;
-const onlyTwo = replicate({ m: second as never }, { version: 2, migrate, traps: true });
+const onlyTwo = replicate({ m: second as AnyStateMachine }, { version: 2, migrate, traps: true });
 
 /** Creates the log of a server that runs these machines. */
 function logOf(machines: Replicated<any>): InstancesLog {
@@ -154,7 +154,7 @@ describe('versions of replicated machines', () => {
 
   it('reject events if the migration throws, and keep the old state', () => {
     const failing = replicate(
-      { m: second as never },
+      { m: second as AnyStateMachine },
       {
         version: 2,
         before: onlyOne,
@@ -176,7 +176,7 @@ describe('versions of replicated machines', () => {
   it('are migrated with log time, and cannot read the platform’s clock', () => {
     const times: unknown[] = [];
     const timed = replicate(
-      { m: second as never },
+      { m: second as AnyStateMachine },
       {
         version: 2,
         before: onlyOne,
@@ -196,7 +196,7 @@ describe('versions of replicated machines', () => {
   });
 
   it('must increase', () => {
-    const { m } = { m: second as never };
+    const { m } = { m: second as AnyStateMachine };
     expect(() => replicate({ m }, { before: onlyOne })).toThrow('version: 1 must be higher than 1');
     expect(() => replicate({ m }, { version: 0 })).toThrow('version: 0');
   });

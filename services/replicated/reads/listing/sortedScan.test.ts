@@ -25,7 +25,7 @@ async function setUp(values: readonly unknown[]) {
     machines.actor(connection, 'm', key).execute({ type: 'set', fields: { at } });
   for (const [n, at] of values.entries()) await set((n + 10).toString(36), at);
   const list = (options: ListOptions<'m'>) =>
-    machines.list(connection, { machine: 'm', limit: 2, ...options });
+    machines.list(connection, { machine: 'm', limit: 2, ...(options as object) });
   const keysOf = async (options: ListOptions<'m'>): Promise<string> => {
     const { instances, cursor } = await list(options);
     const rest = cursor === undefined ? '' : await keysOf({ ...options, cursor });

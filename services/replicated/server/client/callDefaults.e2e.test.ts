@@ -3,7 +3,7 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
 import { eventually } from '../../../../testSupport/eventually.js';
 import type { Replicated } from '../../replicate.js';
-import { replicateStrict } from '../../strictTypes.js';
+import { replicate } from '../../replicate.js';
 import { localServer, patient, stoppedLater } from '../testSupport/localServer.fixture.js';
 import type { MachinesClient } from './machinesClient.js';
 import { connect } from './nodeConnect.js';
@@ -19,7 +19,7 @@ const counter = createMachine({
   context: { count: 0 },
   on: { add: { actions: assign({ count: ({ context }) => context['count'] + 1 }) } },
 });
-const machines = replicateStrict({ order, counter }, { finalKeptMs: 0 });
+const machines = replicate({ order, counter }, { finalKeptMs: 0 });
 const input = { cents: 5 };
 
 type Client = MachinesClient<{ order: typeof order; counter: typeof counter }>;

@@ -14,7 +14,8 @@ import { MachineAccess } from '../../client/machineAccess.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
 import { findUnknownState } from '../../reads/listing/knownStates.js';
 import type { InstanceCounts } from '../../reads/listing/scanInstances.js';
-import type { ListOptions, MachinesByName } from '../../replicate.js';
+import type { ListOptions, ListOptionsOf, MachinesByName } from '../../replicate.js';
+import type { LogicOf } from '../../strictTypes.js';
 import type { RemoteGroups } from './remoteGroups.js';
 
 /** A snapshot without the members that need the code of the chart, such as `can` and `hasTag`. */
@@ -30,35 +31,32 @@ type Listed<Ms extends MachinesByName, Name extends keyof Ms> = {
 }[Name];
 
 /**
- * A connection to the instances of all groups. Its methods `actor`, `list` and `count` are those of
- * the machines, but need only their types.
+ * A connection to the instances of all groups. Its methods `actor`, `list`, `count` and `changes`
+ * are those of the machines, but need only their types.
  */
-export interface MachinesClient<Ms extends MachinesByName = MachinesByName>
-  extends ActorConnection,
+export interface MachinesClient<
+  Ms extends MachinesByName = MachinesByName,
+  Defaulted extends keyof Ms = keyof Ms,
+> extends ActorConnection,
     AsyncDisposable {
   /** Returns actor logic for an instance. While that does not exist, its state is empty. */
-  actor<K extends keyof Ms & string>(
+  actor<K extends Defaulted & string>(
     machine: K,
     key: string,
   ): ReplicatedLogic<Ms[K], ChartlessSnapshot<Ms[K]>>;
+  /** Without a default input, `start` demands input if the machine needs more than `key`. */
+  actor<K extends keyof Ms & string>(
+    machine: K,
+    key: string,
+  ): LogicOf<Ms[K], ChartlessSnapshot<Ms[K]>>;
   /** Returns a page of the instances that match, by default ordered by machine and key. */
   list<K extends keyof Ms & string = keyof Ms & string>(
-    options?: ListOptions<K>,
+    options?: ListOptionsOf<Ms, K>,
   ): Promise<{ readonly instances: readonly Listed<Ms, K>[]; readonly cursor: string | undefined }>;
   /** Counts the instances that match. */
-  count(
-    options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
+  count<K extends keyof Ms & string = keyof Ms & string>(
+    options?: Omit<ListOptionsOf<Ms, K>, 'limit' | 'cursor'>,
   ): Promise<InstanceCounts>;
-  /**
-   * Waits up to 3 s for the watchers' queued events, and reports those that remain. Then rejects
-   * the pending calls, and closes the sockets. Idempotent.
-   */
-  stop(): Promise<void>;
-}
-
-/** What `connect` returns: a {@link MachinesClient} that also reads feeds of changes. */
-export interface ConnectedClient<Ms extends MachinesByName = MachinesByName>
-  extends MachinesClient<Ms> {
   /**
    * Follows the latest states and the removals of a machine's instances, without end. It throws
    * RAFT_CURSOR_EXPIRED if it cannot continue from `cursor` without missing a change.
@@ -66,6 +64,11 @@ export interface ConnectedClient<Ms extends MachinesByName = MachinesByName>
   changes<K extends keyof Ms & string>(
     options: FeedOptions<K>,
   ): AsyncIterableIterator<FeedPage<ChartlessSnapshot<Ms[K]>>>;
+  /**
+   * Waits up to 3 s for the watchers' queued events, and reports those that remain. Then rejects
+   * the pending calls, and closes the sockets. Idempotent.
+   */
+  stop(): Promise<void>;
 }
 
 /** How often the client reads the names of the machines, which a deploy may change, in ms. */
@@ -75,7 +78,7 @@ export async function machinesClient(
   groups: RemoteGroups,
   connectOptions: CallOptions,
   version?: number,
-): Promise<ConnectedClient> {
+): Promise<MachinesClient> {
   const { clock } = groups;
   const connecting = new Deadline(clock, connectOptions);
   const connection = await groups.connect(connectOptions);
@@ -128,7 +131,7 @@ export async function machinesClient(
   };
   await readNames(connecting.nextOptions());
   readNamesLater();
-  const client: ConnectedClient = {
+  const client: MachinesClient = {
     clock,
     isTolerant: true,
     isDirect: connection.isDirect === true,
@@ -137,9 +140,9 @@ export async function machinesClient(
     watch: connection.watch.bind(connection),
     groupNames: () => groups.names(),
     connections: () => groups.names().map((name) => groups.connectionTo(name)),
-    actor: (name, key) => accessFor(name).actor(client, name, key, true) as never,
-    list: async (options) => access.list(client, await prepare(options)) as never,
-    count: async (options) => access.count(client, await prepare(options)),
+    actor: (name: string, key: string) => accessFor(name).actor(client, name, key, true) as never,
+    list: async (options) => access.list(client, await prepare(options as ListOptions)) as never,
+    count: async (options) => access.count(client, await prepare(options as ListOptions)),
     async *changes(options) {
       await prepare({ machine: options?.machine, signal: options?.signal });
       yield* access.changes(client, options);

@@ -1,31 +1,24 @@
 /** `connect`: the client of `raftchart dev` and `raftchart serve --machines`. */
 
+import { knownConnectionOptions } from '../../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import type { MachinesByName } from '../../replicate.js';
-import type { ConnectedClient } from './machinesClient.js';
+import type { MachinesClient } from './machinesClient.js';
 import { type ConnectOptions, openClient } from './nodeOpenClient.js';
 
 interface HasMachines {
-  readonly types?: { readonly machines: MachinesByName };
+  readonly types?: { readonly machines: MachinesByName; readonly defaulted: PropertyKey };
 }
 
+type ClientFor<Types extends NonNullable<HasMachines['types']>> = MachinesClient<
+  Types['machines'],
+  Types['defaulted'] & keyof Types['machines']
+>;
+
 const knownOptions: KnownOptions<ConnectOptions> = {
-  cluster: true,
+  ...knownConnectionOptions,
   timeoutMs: true,
   version: true,
-  tls: true,
-  token: true,
-  plainTextBeyondLoopback: true,
-  handshakeMs: true,
-  reconnectMinMs: true,
-  reconnectMaxMs: true,
-  stayMs: true,
-  silenceMs: true,
-  queueBytesMax: true,
-  messageBytesMax: true,
-  requestsMax: true,
-  watchesMax: true,
-  watchHoldMs: true,
 };
 
 /**
@@ -54,7 +47,7 @@ const knownOptions: KnownOptions<ConnectOptions> = {
 export async function connect<R extends HasMachines = HasMachines>(
   addresses: string | readonly string[],
   options: ConnectOptions = {},
-): Promise<ConnectedClient<NonNullable<R['types']>['machines']>> {
+): Promise<ClientFor<NonNullable<R['types']>>> {
   assertKnownOptions('connect', options, knownOptions);
   const [seeds, ownOptions] = [[addresses].flat(), { ...options }];
   return openClient(seeds, ownOptions) as never;

@@ -8,7 +8,7 @@ import {
 import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptions.js';
 import type { GroupConnection } from '../../../platform/host/connections/remoteGroup.js';
 import { assertClientVersion } from '../../step/adapting/payloadVersions.js';
-import { type ConnectedClient, machinesClient } from './machinesClient.js';
+import { type MachinesClient, machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';
 
 /** The options of {@link connect}. Those of `tcpClientPort` have the same meaning here. */
@@ -28,7 +28,7 @@ export interface ConnectOptions
 export async function openClient(
   addresses: string | readonly string[],
   options: ConnectOptions,
-): Promise<ConnectedClient> {
+): Promise<MachinesClient> {
   const { cluster, timeoutMs = 10_000, version, ...portOptions } = options;
   const seeds = seedsOf(addresses);
   assertClientVersion(version);

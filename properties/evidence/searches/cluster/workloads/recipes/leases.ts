@@ -4,7 +4,11 @@ import { acquire, tryAcquire } from '../../../../../../services/replicated/recip
 import { lead, leaderOf } from '../../../../../../services/replicated/recipes/leaderElection.js';
 import { mapOf } from '../../../../../../services/replicated/recipes/map.js';
 import { queueOf } from '../../../../../../services/replicated/recipes/queueClient.js';
-import { every, type Run, runCron } from '../../../../../../services/replicated/recipes/runCron.js';
+import {
+  type CronCall,
+  every,
+  runCron,
+} from '../../../../../../services/replicated/recipes/runCron.js';
 import { shardsOf } from '../../../../../../services/replicated/recipes/shardControllerClient.js';
 import { replicate } from '../../../../../../services/replicated/replicate.js';
 import { recipes } from '../../../../../../services/replicated/testSupport/allRecipes.fixture.js';
@@ -97,7 +101,7 @@ async function waitForLock(world: World, plan: Plan): Promise<void> {
 async function leadAgain(world: World, plan: Plan): Promise<void> {
   const { connection, options, cut, abort } = createClient(world, plan);
   const logic = machines.actor(connection, 'pool', 'k');
-  const work = async ({ token, signal }: Omit<Run, 'tickMs'>) => {
+  const work = async ({ token, signal }: Omit<CronCall, 'tickMs'>) => {
     if (token > 1) return 'again';
     if (plan.ending === 'release') throw new RangeError('failed');
     await (plan.ending === 'cut' ? cut() : abort());
@@ -140,7 +144,7 @@ async function missTicks(world: World, plan: Plan): Promise<void> {
   const { connection, options, abort } = createClient(world, plan);
   const [periodMs, throws] = [300, plan.ending === 'abort'];
   const ticksMs: number[] = [];
-  const work = async ({ tickMs, signal }: Run) => {
+  const work = async ({ tickMs, signal }: CronCall) => {
     check(world.cluster.clock.wallMs() >= tickMs, 'a job runs early');
     if (ticksMs.push(tickMs) > 1) return;
     if (throws) throw new Error('failed');
