@@ -9,7 +9,6 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../actors/testSupport/nodeBuiltins.fixture.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
-const packageName = 'raftchart';
 
 /**
  * The tuples keep an `any` from swallowing the other members of a union. The members of a
@@ -32,11 +31,11 @@ declare function membersOf<T extends [unknown]>(values: T): Members<T[0]>;
 
 /** Calls whose results depend on the user's machines. */
 const typedCalls = `
-import { createCluster, replicate, typedSendToInstance } from '${packageName}';
-import { connect } from '${packageName}/client';
-import * as recipes from '${packageName}/recipes';
-import { createTestCluster } from '${packageName}/testing';
-import { createWebClient } from '${packageName}/web';
+import { createCluster, replicate, typedSendToInstance } from "raftchart";
+import { connect } from "raftchart/client";
+import * as recipes from "raftchart/recipes";
+import { createTestCluster } from "raftchart/testing";
+import { createWebClient } from "raftchart/web";
 import { createMachine } from 'xstate';
 
 export const send = typedSendToInstance<{ stock: { type: 'reserve' } }>();
