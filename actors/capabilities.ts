@@ -151,6 +151,12 @@ export const ownFeatureLevel: number = Object.values(capabilities).reduce<number
   0,
 );
 
+/**
+ * The floor: the feature level of the previous release. A server replays entries that were written
+ * below the floor, but it never serves below it, and it refuses peers and clients that are older.
+ */
+export const floorLevel: number = 9;
+
 /** The version of this package. A test compares it with `package.json`. */
 export const ownRelease = '0.9.0';
 
