@@ -42,7 +42,7 @@ export interface MembersReport {
   readonly followers?: Status['followers'] | undefined;
   /** The URL of the process's live view, in response to a {@link ViewUrl}, if it has one. */
   readonly viewUrl?: string | undefined;
-  /** The server's versions of replicated machines. Releases before 0.4.0 omit them. */
+  /** The server's versions of replicated machines. */
   readonly versions?: VersionStatus | undefined;
 }
 

@@ -54,5 +54,5 @@ export interface VersionStatus extends ServerVersions {
   readonly summary: string;
 }
 
-/** The versions of each member. Undefined for one that is down, or runs an earlier release. */
+/** The versions of each member. Undefined for one that does not respond. */
 export type VersionsByServer = ReadonlyMap<ServerId, ServerVersions | undefined>;

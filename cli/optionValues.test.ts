@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import { describe, expect, it } from 'vitest';
+import { floorLevel } from '../actors/capabilities.js';
 import { addressText } from '../actors/transport/address.js';
 import {
   addressesValue,
@@ -12,6 +13,7 @@ import {
   electionTimeoutMsValue,
   faultKindsValue,
   folderValue,
+  holdLevelValue,
   listenAddressValue,
   memorySizeValue,
   seedFromClock,
@@ -198,4 +200,9 @@ it('parses an announced address with or without a port, and rejects wildcards', 
   ]);
   for (const text of ['0.0.0.0', '[::]:9', 'db.example:0', ''])
     expect(() => announcedAddressValue(text), text).toThrow();
+});
+
+it('only the floor and higher levels can be held', () => {
+  expect(holdLevelValue(String(floorLevel))).toBe(floorLevel);
+  expect(() => holdLevelValue(String(floorLevel - 1))).toThrow(String(floorLevel));
 });

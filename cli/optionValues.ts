@@ -147,8 +147,8 @@ export const timeoutMsValue = millisecondsValue(1, 999_999_999);
 export const workersValue = integerValue(1, workersMax);
 export const countValue = integerValue(1, 999_999_999);
 export const indexValue = integerValue(1, Number.MAX_SAFE_INTEGER);
-/** The server checks the lower bound too. A level above its own holds nothing back. */
-export const holdLevelValue = integerValue(5, 999);
+/** The lower bound is the floor, as a test checks. A level above the own one holds nothing back. */
+export const holdLevelValue = integerValue(9, 999);
 export const nonNegativeValue = integerValue(0, 999_999_999);
 
 /** The number of possible seeds. A seed has at most nine digits. */

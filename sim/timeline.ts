@@ -53,7 +53,6 @@ interface IncidentFields {
     owned: readonly ShardRange[];
     moving: readonly (ShardRange & { to: string })[];
     isRecovering: boolean;
-    featureLevel?: number | undefined;
   };
   /** The operation with this index in the history went to a server, without a session. */
   proposal: { server: number; operation: number };

@@ -1,8 +1,10 @@
 /** Checks the project's rules on imports, determinism and tests. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { replayedCapabilities } from '../actors/replayedCapabilities.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const ignoredFolders = /^(?:node_modules|dist|data|coverage|\.(?!ci$).*)$/u;
@@ -462,7 +464,6 @@ describe('spreading an array into a call overflows the stack if it is large, so'
   it('the product spreads only lists of a small, fixed length', () => {
     const bounded = [
       'actors/store/wal/walSnapshots.ts: splice',
-      'actors/transport/tcp/nodeTcpForwardStream.ts: request',
       'services/platform/operations/memory/nodeCgroupLimits.ts: join',
       'sim/clients/clients.ts: readAnswered',
       'sim/groups/simulatedGroups.ts: request',
@@ -567,4 +568,26 @@ describe('each lock file', () => {
   it('names no registry', () => {
     expect(matchingLines(lock, /"resolved"|registry\.|npmjs|verdaccio|artifactory/iu)).toEqual([]);
   });
+});
+
+/** The code that replays entries from below the floor. A folder ends with a slash. */
+const replayingCode: readonly string[] = [
+  'actors/applying/applier.ts',
+  'actors/capabilities.ts',
+  'actors/replayedCapabilities.ts',
+  'services/kv/service/entryLimiter.ts',
+  'services/kv/store/kvStore.ts',
+  'services/replicated/',
+];
+
+it('only the code that replays names a feature level below the floor', () => {
+  const names = Object.keys(replayedCapabilities).join('|');
+  const mention = new RegExp(
+    `replayedCapabilities\\.js|capabilities\\.(?:${names})\\b|supports\\([^;]*?'(?:${names})'`,
+    'u',
+  );
+  const offenders = shipped.filter(
+    ({ path, text }) => mention.test(text) && !replayingCode.some((it) => path.startsWith(it)),
+  );
+  expect(offenders.map(({ path }) => path)).toEqual([]);
 });

@@ -16,9 +16,9 @@ import {
 import { type Entry, isCommandKind } from '../../machines/state/entry.js';
 import { type Log, type LogBase, logStart } from '../../machines/state/log.js';
 import { tickLimits } from '../basics/tickLimits.js';
-import { featureLevelOfKind } from '../capabilities.js';
 import type { EntryOutcome } from '../outcome.js';
 import { errorMessageOf } from '../raftError.js';
+import { featureLevelOfKind } from '../replayedCapabilities.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import { decoder, encoder } from '../wire/utf8.js';
 import type { ApplyProgress } from './applyProgress.js';

@@ -51,13 +51,6 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.watch && {
       watch: (bytes, answer, fail) => machine.watch!(codec.decode(bytes) as Q, answer, fail),
     }),
-    ...(machine.isNewer && { isNewer: (bytes) => machine.isNewer!(codec.decode(bytes) as C) }),
-    ...(machine.needsLevel4 && {
-      needsLevel4: (bytes) => machine.needsLevel4!(codec.decode(bytes) as C),
-    }),
-    ...(machine.needsLevel5 && {
-      needsLevel5: (bytes) => machine.needsLevel5!(codec.decode(bytes) as C),
-    }),
     tick: (at, index) => machine.tick?.(at, index),
     dueMs: () => machine.dueMs?.(),
     snapshot: () => machine.snapshot(),

@@ -12,7 +12,10 @@ export interface LeaderContext<C> {
   readonly restoreTag?: string | undefined;
   /** The server's clock. */
   readonly clock: Clock;
-  /** Returns the lowest feature level among the servers, or 0 until all handshakes complete. */
+  /**
+   * Returns the lowest feature level among the servers. A server that has not connected counts as
+   * having the level of the previous release.
+   */
   level?(): number;
   /** @internal Asks all members for their versions. Calls `done` once, asynchronously. */
   pollVersions?(done: (versions: VersionsByServer) => void): void;

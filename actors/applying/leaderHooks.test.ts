@@ -45,23 +45,6 @@ describe('the leader context', () => {
     expect([applied, results]).toEqual([[7], [true]]);
   });
 
-  it('proposes a newer command as a newerCommand entry', () => {
-    const contexts: LeaderContext<Uint8Array>[] = [];
-    const stateMachine = stateMachineOf({
-      isNewer: ([code]) => code === 8,
-      lead(context) {
-        contexts.push(context);
-        return () => {};
-      },
-    });
-    const s1 = new ActorHarness({ stateMachine }).asServing();
-    for (const code of [7, 8]) contexts[0]!.propose(Uint8Array.of(code));
-    s1.clock.settle();
-    const { lastIndex } = s1.log;
-    const kinds = [lastIndex - 1, lastIndex].map((index) => s1.log.entryAt(index)!.kind);
-    expect(kinds).toEqual(['command', 'newerCommand']);
-  });
-
   it('ends with leadership, and then reports proposals as not applied', () => {
     const { s1, contexts, left: endedTerms } = stage();
     s1.asServing();

@@ -4,7 +4,6 @@ import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { LeaderCleanup, LeaderContext } from './leaderContext.js';
-import { commandKindOf } from './stateMachine.js';
 
 export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;
@@ -60,11 +59,10 @@ export class LeaderHooks {
   }
 
   #propose(command: Uint8Array, onSettled: (isApplied: boolean) => void): void {
-    const { clock, propose, stateMachine } = this.#options;
-    const kind = commandKindOf(stateMachine, command);
+    const { clock, propose } = this.#options;
     const isAppended =
       this.#isLeading &&
-      propose(proposal(kind, command), ({ type }) =>
+      propose(proposal('command', command), ({ type }) =>
         onSettled(type === 'done' || type === 'threw'),
       );
     if (!isAppended) clock.defer(() => onSettled(false));

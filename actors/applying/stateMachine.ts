@@ -15,7 +15,7 @@ export interface AppliedEntry {
   readonly term: number;
   /** Log time: the timestamp that the leader gave the entry, in ms since 1970. */
   readonly at: number;
-  /** @internal The lowest feature level that a release needs in order to read the entry. */
+  /** @internal The feature level that has added the entry's kind. */
   readonly featureLevel?: number;
   /**
    * @internal Deletes the log up to this entry's `index` from the files (`snapshots/logPurge.ts`),
@@ -44,18 +44,6 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * throwing it.
    */
   watch?(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void;
-  /**
-   * Whether earlier releases of this state machine would apply the command differently. Such a
-   * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.
-   */
-  isNewer?(command: C): boolean;
-  /**
-   * @internal Whether releases below feature level 4 would apply the command differently. Such a
-   * command is logged as a `level4Command` entry, which those releases refuse to read.
-   */
-  needsLevel4?(command: C): boolean;
-  /** @internal Like `needsLevel4`, for feature level 5 and entries of kind `level5Command`. */
-  needsLevel5?(command: C): boolean;
   /**
    * Advances log time to `at` (ms). Called instead of `apply` for an entry that has no command to
    * apply; `index` is that entry's index.
@@ -141,16 +129,6 @@ export interface StateReports {
   replayCostFactor?(): number;
   /** Returns how much log fits into the memory. It lowers the settings for snapshots. */
   logBudget?(): LogBudget | undefined;
-}
-
-/** Returns the entry kind for a command. Releases that would misapply it reject that kind. */
-export function commandKindOf<C>(
-  machine: Pick<StateMachine<C, unknown>, 'isNewer' | 'needsLevel4' | 'needsLevel5'>,
-  command: C,
-): 'command' | 'newerCommand' | 'level4Command' | 'level5Command' {
-  if (machine.needsLevel5?.(command) === true) return 'level5Command';
-  if (machine.needsLevel4?.(command) === true) return 'level4Command';
-  return machine.isNewer?.(command) === true ? 'newerCommand' : 'command';
 }
 
 /** A state machine throws this to stop the server if an entry would make the replicas diverge. */

@@ -10,6 +10,7 @@ import { ServerHarness } from '../../testSupport/charts/serverHarness.js';
 import { ManualClock } from '../../testSupport/manualClock.js';
 import { type Dice } from '../../testSupport/runs/dice.js';
 import { check } from '../../testSupport/runs/programChecks.js';
+import { floorLevel } from '../capabilities.js';
 import { type RequestPort } from '../client/sessionClient.js';
 import { decodeChange, type MembersChange } from '../membersFormat.js';
 import { RaftError } from '../raftError.js';
@@ -18,7 +19,7 @@ import { requestMembersChange } from './changeMembers.js';
 import { MembershipManager } from './members.js';
 
 const ids = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6'];
-type Handshake = 'works' | 'fails' | 'late' | 'old' | 'invalid';
+type Handshake = 'works' | 'fails' | 'late' | 'invalid';
 type Fault =
   | 'refusedOnce'
   | 'refused'
@@ -47,7 +48,6 @@ class MembersRun {
   readonly #clock = new ManualClock();
   readonly #leader: ServerHarness;
   readonly #manager: MembershipManager;
-  readonly #levels: Map<string, number>;
   readonly #log = {
     term: 1,
     committedTerm: 1,
@@ -63,13 +63,12 @@ class MembersRun {
     const voters = ids.slice(0, dice.between(2, 4));
     [this.#dice, this.#voters] = [dice, recordOf(voters, (id) => `${id}:1`)];
     this.#leader = new ServerHarness({ voters }).asServing();
-    this.#levels = new Map(voters.map((id) => [id, id !== 'S1' && dice.oneIn(12) ? 2 : 3]));
     const meet: Transport['meet'] = (id, _, done) => {
       const kind = this.#handshakes[id]!;
       const error = { fails: new Error('refused'), invalid: new RangeError('no address') }[
         kind as string
       ];
-      const peer = error ? undefined : { storeId: id, featureLevel: kind === 'old' ? 2 : 3 };
+      const peer = error ? undefined : { storeId: id, featureLevel: floorLevel };
       this.#clock.schedule(kind === 'late' ? 3_050 : 1, () => done(error, peer));
     };
     const reach: Transport['reach'] = ({ servers }) => void (this.#peers = servers);
@@ -77,7 +76,7 @@ class MembersRun {
       id: 'S1',
       cluster: 'main',
       servers: this.#voters,
-      transport: { meet, reach, featureLevels: this.#levels } as unknown as Transport,
+      transport: { meet, reach } as unknown as Transport,
       clock: this.#clock,
       fingerprint: () => 'main',
       context: () => this.#leader.context,
@@ -122,7 +121,7 @@ class MembersRun {
     this.#down = dice.subset(0, followers.length >> 1, followers);
     this.#handshakes = recordOf(ids, (id) =>
       this.#down.includes(id) || dice.oneIn(6)
-        ? dice.pick(['fails', 'late', 'invalid', id in add ? 'old' : 'fails'])
+        ? dice.pick(['fails', 'late', 'invalid', 'fails'])
         : 'works',
     );
     for (let count = 0; count < 5; count++) this.#tick();
@@ -206,7 +205,6 @@ class MembersRun {
       Object.keys(move).every((id) => id in before && this.#handshakes[id] !== 'invalid') &&
       Object.keys(add).every((id) => !(id in before) && !this.#retired.has(id) && answers(id)) &&
       new Set(Object.values(after)).size === Object.keys(after).length &&
-      (this.#peers !== undefined || Object.keys(after).every((id) => this.#levels.get(id) !== 2)) &&
       [before, after].map(Object.keys).every((set) => 2 * set.filter(answers).length > set.length);
     return isValid ? after : undefined;
   }

@@ -7,7 +7,7 @@
  */
 import { minOf } from '../../machines/basics/arrays.js';
 import type { ServerId } from '../../machines/state/entry.js';
-import { holdLevelMin, ownFeatureLevel } from '../capabilities.js';
+import { floorLevel, ownFeatureLevel } from '../capabilities.js';
 import type { Status } from '../observing/status.js';
 import type { Transport } from '../transport/transport.js';
 
@@ -28,8 +28,8 @@ export class FeatureLevels {
   /** Throws a RangeError for a level that cannot be held. */
   constructor(options: FeatureLevelsOptions) {
     const { holdLevel = ownFeatureLevel } = options;
-    if (!Number.isInteger(holdLevel) || holdLevel < holdLevelMin)
-      throw new RangeError(`holdLevel: ${holdLevel} is not an integer of at least ${holdLevelMin}`);
+    if (!Number.isInteger(holdLevel) || holdLevel < floorLevel)
+      throw new RangeError(`holdLevel: ${holdLevel} is not an integer of at least ${floorLevel}`);
     this.#options = options;
     this.#holdLevel = holdLevel;
   }
@@ -39,9 +39,9 @@ export class FeatureLevels {
     return Math.max(this.#holdLevel, this.#options.loggedLevel(0) ?? 0);
   }
 
-  /** The lowest level that a member has announced; 0 until all have connected. */
+  /** The lowest level that a member has announced. One that has not connected is at the floor. */
   get lowest(): number {
-    return this.lowestAssuming(0);
+    return this.lowestAssuming(floorLevel);
   }
 
   /** Returns the lowest level, with `unknownLevel` for each member that has not connected. */
@@ -49,7 +49,7 @@ export class FeatureLevels {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return this.announced;
     const peerLevels = this.#options.peerIds()?.map((id) => featureLevels.get(id) ?? unknownLevel);
-    return minOf([this.announced, ...(peerLevels ?? [0])]);
+    return minOf([this.announced, ...(peerLevels ?? [floorLevel])]);
   }
 
   /** Ends the hold, and tells the peers. Call it again if a peer may have missed that. */

@@ -1,6 +1,8 @@
 /** Tests the handshakes with servers that are about to be added. */
+
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../testSupport/manualClock.js';
+import { floorLevel } from '../capabilities.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 import { handshakeWithLearners } from './learnerHandshake.js';
 
@@ -20,9 +22,9 @@ function startHandshakes(meet: Handshake | undefined, servers = {}) {
   return { clock, endings: results };
 }
 
-const peerInfo = (id: string, featureLevel = 3): Newcomer => ({
+const peerInfo = (id: string): Newcomer => ({
   storeId: `of ${id}`,
-  featureLevel,
+  featureLevel: floorLevel,
 });
 
 it('completes once all servers respond, in any order, and leaves no timer', () => {
@@ -43,15 +45,6 @@ it('fails once, with the reason of the first server that cannot be added', () =>
   );
   clock.advance(10_000);
   expect(results).toEqual([['d at there cannot be added: it belongs to another cluster', []]]);
-});
-
-it('rejects a server whose release lacks membership changes', () => {
-  const { endings: results } = startHandshakes((id, _address, done) =>
-    done(undefined, peerInfo(id, 2)),
-  );
-  expect(results).toEqual([
-    ['d at there cannot be added: it runs an older release; upgrade it', []],
-  ]);
 });
 
 it('times out after three seconds', () => {

@@ -5,9 +5,8 @@
 
 import type { Member } from '../../machines/state/configuration.js';
 import type { ServerId } from '../../machines/state/entry.js';
-import { capabilities, supports } from '../capabilities.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import type { Newcomer, Transport } from '../transport/transport.js';
+import type { Transport } from '../transport/transport.js';
 
 /** Timeout for the handshakes, in ms. Shorter than the default request timeout. */
 export const handshakeTimeoutMs = 3_000;
@@ -39,9 +38,7 @@ export function handshakeWithLearners(
   const rejectServer = (id: ServerId, reason: string) => {
     if (pendingAddresses.has(id)) finish(`${id} at ${addresses[id]} cannot be added: ${reason}`);
   };
-  const onHandshake = (id: ServerId, { storeId, featureLevel }: Newcomer) => {
-    if (!supports(featureLevel, 'membershipChanges'))
-      return rejectServer(id, 'it runs an older release; upgrade it');
+  const onHandshake = (id: ServerId, storeId: string) => {
     if (!pendingAddresses.delete(id)) return;
     learners.push({ id, address: addresses[id]!, storeId, role: 'learner' });
     if (pendingAddresses.size === 0) finish();
@@ -54,11 +51,10 @@ export function handshakeWithLearners(
   for (const [id, address] of pendingAddresses) {
     if (transport.meet !== undefined) {
       transport.meet(id, address, (error, peer) => {
-        if (peer !== undefined) onHandshake(id, peer);
+        if (peer !== undefined) onHandshake(id, peer.storeId);
         else rejectServer(id, error?.message ?? 'it does not answer');
       });
-    } else if (Object.hasOwn(servers, id))
-      onHandshake(id, { storeId: '', featureLevel: capabilities.membershipChanges });
+    } else if (Object.hasOwn(servers, id)) onHandshake(id, '');
     else rejectServer(id, 'this transport reaches only the servers that it was opened with');
   }
 }

@@ -29,11 +29,15 @@
  */
 
 import { changeRejectionReason } from '../../machines/rules/membership.js';
-import { type Configuration, type Member, serversOf } from '../../machines/state/configuration.js';
+import {
+  type Configuration,
+  hasChangedMembers,
+  type Member,
+  serversOf,
+} from '../../machines/state/configuration.js';
 import type { EventOf, ServerContext } from '../../machines/state/context.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import { votersOf } from '../../machines/state/membershipChange.js';
-import { supports } from '../capabilities.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';
 import { IndexWaiters } from '../pending/indexWaiters.js';
@@ -113,8 +117,7 @@ export class MembershipManager {
     const { id, servers, transport } = this.#options;
     const isNewcomer = !serversOf(config).includes(id) && !config.retired.includes(id);
     if (isNewcomer) return { servers, isNewcomer };
-    const usesLogAddresses =
-      supports(config.level, 'membershipChanges') && transport.reach !== undefined;
+    const usesLogAddresses = hasChangedMembers(config) && transport.reach !== undefined;
     const loggedMembers = [...config.outgoing, ...config.members].filter(
       (m) => !usesLogAddresses || m.id === id,
     );
@@ -131,7 +134,7 @@ export class MembershipManager {
     this.#lastConfiguration = config;
     this.#isCommitted = commitIndex >= config.index;
     this.#leaderId = leaderId;
-    if (!supports(config.level, 'membershipChanges')) return;
+    if (!hasChangedMembers(config)) return;
     const peers = peersOf(context, this.#peerAddresses);
     this.#peerAddresses = peers.servers;
     this.#options.transport.reach?.(peers);
@@ -157,7 +160,7 @@ export class MembershipManager {
 
   /** Called for each committed configuration, from an applied entry or a restored snapshot. */
   onApplied(config: Configuration): void {
-    if (config.index <= this.#reportedIndex || !supports(config.level, 'membershipChanges')) return;
+    if (config.index <= this.#reportedIndex || !hasChangedMembers(config)) return;
     this.#reportedIndex = config.index;
     this.#options.onCommitted(config);
   }
@@ -238,10 +241,7 @@ export class MembershipManager {
     const { configuration: config } = context;
     return (
       validateChange(change, config, this.#knownMembers(config)) ??
-      changeRejectionReason(context, event) ??
-      (!supports(config.level, 'membershipChanges')
-        ? this.#checkFeatureLevels(event.wanted, change)
-        : undefined)
+      changeRejectionReason(context, event)
     );
   }
 
@@ -287,21 +287,6 @@ export class MembershipManager {
     return config.founding || this.#options.fingerprint();
   }
 
-  /** Returns an error if a remaining member might run a release without membership changes. */
-  #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
-    const { featureLevels } = this.#options.transport;
-    if (featureLevels === undefined) return undefined;
-    const runsOldRelease = (id: ServerId) => !supports(featureLevels.get(id), 'membershipChanges');
-    const remainingServers = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
-    const outdatedId = remainingServers.find(runsOldRelease);
-    if (outdatedId === undefined) return undefined;
-    const reason = featureLevels.has(outdatedId)
-      ? `${outdatedId} runs an older release without membership changes; upgrade it`
-      : `${outdatedId} has not connected yet, and may run an older release; start it, or remove ` +
-        'it, too';
-    return `${reason} first`;
-  }
-
   /**
    * Returns the members with their current addresses. Until the first membership change, the
    * current addresses are those given at startup. The first change records them in the log.
@@ -310,7 +295,7 @@ export class MembershipManager {
     const { servers } = this.#options;
     return [...config.members, ...config.outgoing].map((member) => {
       const { id, storeId } = member;
-      const startupAddress = !supports(config.level, 'membershipChanges') ? servers[id] : undefined;
+      const startupAddress = hasChangedMembers(config) ? undefined : servers[id];
       const address = move[id] ?? startupAddress ?? member.address;
       return { ...member, address, storeId: storeId || (this.#storeIds.get(id) ?? '') };
     });

@@ -2,7 +2,6 @@
 import type { ServerId } from '../../machines/state/entry.js';
 import { decodeReport } from '../membersFormat.js';
 import type { Clock } from '../time/clock.js';
-import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, Transport } from '../transport/transport.js';
 import type { ServerVersions, VersionsByServer } from '../versionStatus.js';
 
@@ -20,13 +19,8 @@ const timeoutMs = 1_000;
 /** Calls `done` once, asynchronously, when all peers have responded or the timeout has passed. */
 export function pollVersions(poll: VersionPoll, done: (versions: VersionsByServer) => void): void {
   const { transport, clock, term, peerIds, own } = poll;
-  // A server of the first release would close the connection on this request.
-  const askedIds = peerIds.filter(
-    (id) =>
-      checkFeatureLevels(transport.featureLevels, 'members', (other) => other === id) === undefined,
-  );
   const responses = new Map<ServerId, ServerVersions | undefined>();
-  const streams = askedIds.map((id) => transport.forward(id, term));
+  const streams = peerIds.map((id) => transport.forward(id, term));
   let isFinished = false;
   const finish = () => {
     if (isFinished) return;
@@ -36,12 +30,12 @@ export function pollVersions(poll: VersionPoll, done: (versions: VersionsByServe
     for (const stream of streams) stream.close();
     done(versions);
   };
-  const cancelTimer = clock.schedule(askedIds.length === 0 ? 0 : timeoutMs, finish);
+  const cancelTimer = clock.schedule(peerIds.length === 0 ? 0 : timeoutMs, finish);
   const header = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
   for (const [position, stream] of streams.entries()) {
     stream.request({ kind: 'members', ...header, bytes: new Uint8Array(0) }, (response) => {
-      responses.set(askedIds[position]!, versionsIn(response));
-      if (responses.size === askedIds.length) finish();
+      responses.set(peerIds[position]!, versionsIn(response));
+      if (responses.size === peerIds.length) finish();
     });
   }
 }

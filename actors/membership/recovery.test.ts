@@ -1,9 +1,8 @@
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, vi } from 'vitest';
-import { changeState } from '../../machines/state/membershipChange.js';
+import { changeState, membershipFeatureLevel } from '../../machines/state/membershipChange.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { fromReducer } from '../applying/fromReducer.js';
-import { capabilities } from '../capabilities.js';
 import { bootstrapServer, createServer, type Server } from '../server.js';
 import { walStore } from '../store/wal/walStore.js';
 import { systemClock } from '../time/clock.js';
@@ -64,7 +63,7 @@ it('lets a survivor lead with all its data, and retires the other ids', async ()
   expect([changeState(after.configuration), retired, level, founding]).toEqual([
     'settled',
     ['s1', 's3'],
-    capabilities.membershipChanges,
+    membershipFeatureLevel,
     's1,s2,s3',
   ]);
   const server = createOn('s2', disk!);

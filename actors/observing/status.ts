@@ -42,7 +42,7 @@ export interface Status {
   readonly failures?: Failures;
   /** The versions of replicated machines. */
   readonly versions?: VersionStatus;
-  /** The server's version of raftchart. Releases before 0.5.0 omit this and `featureLevel`. */
+  /** The server's version of raftchart. */
   readonly release?: string;
   readonly featureLevel?: {
     /** The level whose features the group may use; 0 while it is unknown. */

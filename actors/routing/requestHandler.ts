@@ -6,7 +6,6 @@
 import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/state/entry.js';
 import { isDecision } from '../applying/logAhead.js';
 import { DeferredResult } from '../applying/slicing.js';
-import { commandKindOf } from '../applying/stateMachine.js';
 import {
   decodeChange,
   decodeLeadershipPoll,
@@ -20,13 +19,7 @@ import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
-import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
-import type {
-  ForwardAnswer,
-  Forwarded,
-  ForwardRequest,
-  Transport,
-} from '../transport/transport.js';
+import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
 import { whenCancelled } from '../transport/watchCancellation.js';
 import { type KeepOpen, Watches, type WatchLimits } from '../transport/watches.js';
 import { decoder } from '../wire/utf8.js';
@@ -53,7 +46,6 @@ export function isCommand({ kind }: { readonly kind: string }): boolean {
 
 export interface RequestHandlerOptions {
   readonly actor: ServerActor;
-  readonly transport: Transport;
   readonly clock: Clock;
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly watches?: Partial<WatchLimits> | undefined;
@@ -230,18 +222,12 @@ export class RequestHandler {
     });
   }
 
-  #propose(requestedKind: EntryKind, request: Omit<ProposedEntry, 'kind'>, respond: Respond): void {
+  #propose(kind: EntryKind, request: Omit<ProposedEntry, 'kind'>, respond: Respond): void {
     const { sequence, firstUnacknowledged, bytes } = request;
     const sessionId = this.#sessionIds.toLog(request.sessionId);
-    // Pick the entry kind here, not in the client: only the state machine knows whether earlier
-    // releases would apply the command differently (`isNewer`).
-    const { stateMachine } = this.#options.actor;
-    const kind = requestedKind === 'command' ? commandKindOf(stateMachine, bytes) : requestedKind;
     const proposedEntry = { kind, sessionId, sequence, firstUnacknowledged, bytes };
     // Only the leader itself may log a decision.
     if (isDecision(proposedEntry)) proposedEntry.firstUnacknowledged = 0;
-    const rejection = checkFeatureLevels(this.#options.transport.featureLevels, kind);
-    if (rejection !== undefined) return respond(rejection);
     const position = this.#options.actor.propose(proposedEntry, (outcome) => {
       if (outcome.type === 'done' && outcome.value instanceof DeferredResult)
         this.#options.queries.computeInSlices(outcome.value.steps, outcome.index, respond);

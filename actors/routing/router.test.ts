@@ -52,52 +52,6 @@ describe('a request', () => {
     expect(ended).toEqual({ 1: [], 2: [], 3: [] });
   });
 
-  it('of kind newerCommand is not sent to a server of an older release', () => {
-    const featureLevels = new Map([
-      ['b', 2],
-      ['c', 1],
-    ]);
-    const { ask, follow, sent, names, ended } = startRouter({ featureLevels });
-    follow('c');
-    ask(1, 'newerCommand');
-    expect(ended).toEqual({ 1: ['threw'] });
-    // A remote leader checks its own followers' levels.
-    follow('b');
-    ask(2, 'newerCommand');
-    expect(names()).toEqual(['2']);
-    sent[0]!.answer(done());
-    follow('a');
-    ask(3, 'newerCommand');
-    expect(ended[3]).toEqual(['threw']);
-    featureLevels.set('c', 2);
-    ask(4, 'newerCommand');
-    expect(names('a')).toEqual(['4']);
-  });
-
-  it('becomes a newerCommand if the state machine says so', () => {
-    const featureLevels = new Map([['b', 2]]);
-    const isNewer = ([code]: Uint8Array) => code === 2;
-    const { ask, follow, sent, ended } = startRouter({ featureLevels, isNewer });
-    follow('a');
-    ask(1);
-    ask(2);
-    expect(sent.map(({ kind }) => kind)).toEqual(['command', 'newerCommand']);
-    featureLevels.set('b', 1);
-    ask(2);
-    expect(ended[2]).toEqual(['threw']);
-  });
-
-  it('to change members is not sent to a leader below feature level 3', () => {
-    const featureLevels = new Map([['b', 2]]);
-    const { ask, follow, names, ended } = startRouter({ featureLevels });
-    follow('b');
-    ask(1, 'changeMembers');
-    expect(ended).toEqual({ 1: ['threw'] });
-    featureLevels.set('b', 3);
-    ask(2, 'changeMembers');
-    expect(names('b')).toEqual(['2']);
-  });
-
   it('is retried after a delay when rejected', () => {
     const { ask, follow, sent, names, ended, clock } = startRouter();
     follow('b');

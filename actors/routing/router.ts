@@ -27,8 +27,12 @@ import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { scheduleRetry } from '../time/retry.js';
 import { transportResponses } from '../transport/pendingRequests.js';
-import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
-import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
+import type {
+  ForwardAnswer,
+  ForwardRequest,
+  ForwardStream,
+  Transport,
+} from '../transport/transport.js';
 import { ForwardedCommands, type ForwardedCommandsOptions } from './forwardedCommands.js';
 import {
   type Backpressure,
@@ -47,6 +51,7 @@ import {
 export interface RouterOptions
   extends Omit<RequestHandlerOptions, 'queries'>,
     Pick<ForwardedCommandsOptions, 'random'> {
+  readonly transport: Transport;
   /**
    * Request timeout, in ms (default 5,000). On timeout, a command that was already sent ends as
    * `unknown`, and any other request as `notDone`.
@@ -327,14 +332,7 @@ export class Router {
     const { payload } = request;
     const timeoutMs = Math.max(0, (payload.timeoutMs ?? this.#timeoutMs) - waitedMs);
     if (route.stream === undefined) return this.#localHandler.handle(payload, respond, timeoutMs);
-    const { featureLevels } = this.#options.transport;
-    const rejection = checkFeatureLevels(
-      featureLevels,
-      payload.kind,
-      (id) => id === route.leaderId,
-    );
-    if (rejection !== undefined) respond(rejection);
-    else if (payload.kind === 'query') route.stream.request(withResultLimit(payload), respond);
+    if (payload.kind === 'query') route.stream.request(withResultLimit(payload), respond);
     else
       route.stream.request(
         this.#forwarded.tag(request.id, payload, route.term, timeoutMs),

@@ -1,11 +1,11 @@
 /** End-to-end membership scenarios that run over any transport. */
 
 import { expect } from 'vitest';
+import { hasChangedMembers } from '../../machines/state/configuration.js';
 import type { ServerContext } from '../../machines/state/context.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import type { Random } from '../basics/random.js';
-import { supports } from '../capabilities.js';
 import type { MembersChange } from '../membersFormat.js';
 import { bootstrapServer, createServer, internalsOf, joinServer, type Server } from '../server.js';
 import type { ServerActor } from '../serverActor.js';
@@ -153,7 +153,7 @@ function settledMembers(context: ServerContext | undefined): string | undefined 
   const { outgoing, wanted, members, level } = context.configuration;
   if (outgoing.length + wanted.length > 0) return undefined;
   const descriptions = members.map(({ id, address }) => `${id} at ${address}`);
-  return !supports(level, 'membershipChanges') ? 'never changed' : descriptions.sort().join();
+  return !hasChangedMembers({ level }) ? 'never changed' : descriptions.sort().join();
 }
 
 /** A new server replaces another, which learns of its removal. Commands keep working. */

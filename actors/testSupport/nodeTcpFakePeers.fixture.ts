@@ -2,10 +2,12 @@
  * Misbehaving peers for TCP transport tests: a raw client that sends arbitrary bytes, and a server
  * that accepts every handshake and then stays silent.
  */
+
 import { connect, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { onTestFinished } from 'vitest';
 import { awaitConnection, eventually, openPair } from '../../testing/contracts/transportPair.js';
+import { floorLevel } from '../capabilities.js';
 import { encodeHello, encodeReply, type Hello } from '../transport/handshakeFormat.js';
 import type { TcpOptions } from '../transport/tcp/nodeTcpOptions.js';
 import type { TlsOptions } from '../transport/tcp/nodeTls.js';
@@ -30,7 +32,12 @@ export function frame(write: (writer: ByteWriter) => void): Uint8Array {
 
 /** Returns the hello frame that server b sends to server a, with `overrides` applied. */
 export function helloFrame(overrides: Partial<Hello> = {}): Uint8Array {
-  const versions = { lowestVersion: 1, highestVersion: 1, recoveryEpoch: 0, featureLevel: 1 };
+  const versions = {
+    lowestVersion: 1,
+    highestVersion: 1,
+    recoveryEpoch: 0,
+    featureLevel: floorLevel,
+  };
   const names = { clusterId: 'contract', serverId: 'b', storeId: 'store of b', receiverId: 'a' };
   const emptyFields = { token: '', founding: '', address: '', configurationIndex: 0, wallMs: 0 };
   const hello: Hello = { ...versions, ...names, ...emptyFields, kind: 'raft', ...overrides };
@@ -86,7 +93,7 @@ export async function startSilentServer(
     version: 1,
     ...names,
     recoveryEpoch: 0,
-    featureLevel: 1,
+    featureLevel: floorLevel,
   } as const;
   const server = await startRawServer((socket) => {
     sockets.push(socket);

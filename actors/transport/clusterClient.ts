@@ -215,13 +215,11 @@ export abstract class ClusterClient {
     }
     if (this.#clock.monotonicMs() < this.#leaderCheckDueMs) return;
     this.#leaderCheckDueMs = this.#clock.monotonicMs() + leaderRetryMs;
-    if (report.serverId !== undefined) return this.#tryLeader(report);
-    // A server of an earlier release does not announce a new leader.
-    stream.request(leadershipPoll(), (response) => this.#tryLeader(reportOf(response)), true);
+    this.#tryLeader(report);
   }
 
-  #tryLeader(known: PolledReport | undefined): void {
-    const leader = known?.members.find(({ id }) => id === known.leaderId);
+  #tryLeader(known: PolledReport): void {
+    const leader = known.members.find(({ id }) => id === known.leaderId);
     const address = leader && parseAddress(leader.address);
     if (address === undefined || this.#isClosed || !this.#addresses.isTrusted(address)) return;
     if (isSameAddress(address, this.#address!)) return;

@@ -161,15 +161,14 @@ it('decodes the cancellation of a watch', () => {
 });
 
 it.each([
-  ['command', 1.6, true, 2],
-  ['command', -5, true, 0],
-  ['command', Number.POSITIVE_INFINITY, true, 2 ** 32 - 1],
-  ['command', 5, false, undefined],
-  ['query', 5, true, undefined],
-] as const)('a %s with a timeout of %d ms (supported: %s) has %s', (kind, ms, isRead, expected) => {
+  ['command', 1.6, 2],
+  ['command', -5, 0],
+  ['command', Number.POSITIVE_INFINITY, 2 ** 32 - 1],
+  ['query', 5, undefined],
+] as const)('a %s with a timeout of %d ms has %s', (kind, ms, expected) => {
   const writer = new ByteWriter();
   const sent = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes: Uint8Array.of(7) };
-  encodeForwardRequest(writer, 1, 1, { ...sent, timeoutMs: ms }, true, isRead);
+  encodeForwardRequest(writer, 1, 1, { ...sent, timeoutMs: ms });
   expect(decodeForwardRequest(writer.finish())).toMatchObject({ ...sent, timeoutMs: expected });
 });
 

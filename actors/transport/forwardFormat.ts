@@ -54,8 +54,7 @@ const timeoutMsMax = 2 ** 32 - 1;
 
 /**
  * Appends request `id`, addressed to the leader of `term` (0 for any leader). If `includesPayload`
- * is false, the caller must append `request.bytes`. Only a peer with the capability
- * `requestTimeouts` can read a timeout.
+ * is false, the caller must append `request.bytes`.
  */
 export function encodeForwardRequest(
   writer: ByteWriter,
@@ -63,9 +62,8 @@ export function encodeForwardRequest(
   term: number,
   request: ForwardRequest,
   includesPayload = true,
-  includesTimeout = true,
 ): void {
-  const timeoutMs = includesTimeout && isCommandKind(request.kind) ? request.timeoutMs : undefined;
+  const timeoutMs = isCommandKind(request.kind) ? request.timeoutMs : undefined;
   writer.u8(wireVersion);
   writer.u8(requestCodes[request.kind] + (timeoutMs === undefined ? 0 : timeoutFlag));
   writer.u53(id);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { floorLevel, ownFeatureLevel } from '../capabilities.js';
 import {
   certifiedIdentity,
   handshakeSide,
@@ -108,10 +109,30 @@ describe('a handshake', () => {
 
   it('tracks the latest feature level of each server', () => {
     const b = handshakeSide('b');
-    b.handshake.replyTo({ ...hello, featureLevel: 1 });
-    expect([...b.handshake.knownServers.featureLevels]).toEqual([[hello.serverId, 1]]);
-    b.handshake.replyTo({ ...hello, featureLevel: 2 });
-    expect([...b.handshake.knownServers.featureLevels]).toEqual([[hello.serverId, 2]]);
+    b.handshake.replyTo({ ...hello, featureLevel: floorLevel });
+    expect([...b.handshake.knownServers.featureLevels]).toEqual([[hello.serverId, floorLevel]]);
+    b.handshake.replyTo({ ...hello, featureLevel: ownFeatureLevel });
+    expect([...b.handshake.knownServers.featureLevels]).toEqual([
+      [hello.serverId, ownFeatureLevel],
+    ]);
+  });
+
+  it('refuses a server or client below the floor on either side, and names the remedy', () => {
+    const [a, b, client] = [handshakeSide('a'), handshakeSide('b'), new ClientHandshake('c', '')];
+    const old = { featureLevel: floorLevel - 1 };
+    const forServers = expect.stringMatching(/has feature level \d+, but .* stop all servers/u);
+    expect(b.handshake.replyTo({ ...hello, ...old })).toEqual({
+      type: 'refused',
+      reason: forServers,
+    });
+    expect(b.handshake.replyTo({ ...client.hello(), ...old })).toEqual({
+      type: 'refused',
+      reason: expect.stringMatching(/^the client or worker has .* upgrade its raftchart$/u),
+    });
+    expect([b.notices, b.handshake.knownServers.featureLevels.size]).toEqual([[], 0]);
+    const reply = { ...b.handshake.replyTo(hello), ...old };
+    expect(a.handshake.validateReply(reply, 'b')).toEqual(forServers);
+    expect(client.validateReply(reply, plainTextIdentity)).toEqual(forServers);
   });
 
   it('rejects a reply from a server other than the one dialed', () => {
@@ -122,7 +143,7 @@ describe('a handshake', () => {
       serverId: 'c',
       storeId: 'store c',
       recoveryEpoch: 0,
-      featureLevel: 1,
+      featureLevel: floorLevel,
     } as const;
     expect(a.handshake.validateReply(reply, 'b')).toMatch(/the server at its address is "c"/);
     expect(a.handshake.validateReply({ ...reply, version: 2 }, 'c')).toMatch(/version 2/);
@@ -245,12 +266,9 @@ describe('a client', () => {
 
   it.each([true, false])('learns the name of the cluster if authenticated (%s)', (isAllowed) => {
     const reply = server(() => isAllowed).replyTo(new ClientHandshake('main', 'secret').hello());
-    const ofEarlierRelease = { type: 'refused', reason: reasonOf(reply)! } as const;
-    for (const received of [{ ...reply, reason: 'any text' }, ofEarlierRelease]) {
-      const dialer = new ClientHandshake('main', 'secret');
-      dialer.validateReply(received, plainTextIdentity);
-      expect(dialer.lastingFailure).toEqual(isAllowed ? { clusterId: 'north' } : {});
-    }
+    const dialer = new ClientHandshake('main', 'secret');
+    dialer.validateReply(reply, plainTextIdentity);
+    expect(dialer.lastingFailure).toEqual(isAllowed ? { clusterId: 'north' } : {});
   });
 
   it('accepts any authenticated server of its cluster', () => {
@@ -306,12 +324,12 @@ it.each([
       serverId: 'a',
       storeId: 's',
       recoveryEpoch: 0,
-      featureLevel: 5,
+      featureLevel: floorLevel,
     },
     peer,
   );
   expect([hasFailedEarly, client.lastingFailure !== undefined]).toEqual(expected);
-  expect([client.hello().token, client.featureLevel]).toEqual(['secret', 5]);
+  expect([client.hello().token, client.featureLevel]).toEqual(['secret', floorLevel]);
 });
 
 it.each([

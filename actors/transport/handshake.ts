@@ -10,7 +10,7 @@
 
 import type { ServerId } from '../../machines/state/entry.js';
 import { oneLine, quoted } from '../basics/sanitizeText.js';
-import { ownFeatureLevel } from '../capabilities.js';
+import { floorLevel, ownFeatureLevel, ownRelease } from '../capabilities.js';
 import { wireVersion } from '../wire/wire.js';
 import type { ConnectionKind, HandshakeReply, Hello } from './handshakeFormat.js';
 import { type HandshakeRefusal } from './handshakeFormat.js';
@@ -47,8 +47,6 @@ export interface DialerHandshake {
   validatePeerIdentity(peerIdentity: PeerIdentity): string | undefined;
   /** Checks the peer's reply. Returns a rejection reason, if any. */
   validateReply(reply: HandshakeReply, peerIdentity: PeerIdentity): string | undefined;
-  /** The peer's feature level, once it has replied. */
-  readonly featureLevel?: number | undefined;
 }
 
 /** Receives the result of probing a joining server (`Transport.meet`). */
@@ -120,6 +118,9 @@ export class Handshake {
   /** Validates `hello` from a peer with the given TLS identity, and returns the reply. */
   replyTo(hello: Hello, peerIdentity: PeerIdentity = plainTextIdentity): HandshakeReply {
     const isClient = hello.kind === 'client';
+    const sender = isClient ? 'the client or worker' : quoted(hello.serverId);
+    const tooOld = validateFeatureLevel(sender, hello.featureLevel, isClient);
+    if (tooOld !== undefined) return { type: 'refused', reason: tooOld };
     if (!isClient && !this.#proofPolicy.admits(peerIdentity.hasProof === true)) {
       const reason = `${quoted(hello.serverId)} has not proved the secret; ${secretRemedy}`;
       return { type: 'refused', reason };
@@ -153,18 +154,11 @@ export class Handshake {
   /** Returns the steps of a handshake on a connection that this server opens to `receiverId`. */
   dialerHandshake(kind: ConnectionKind, receiverId: ServerId): DialerHandshake {
     const { clusterId } = this.#options;
-    let featureLevel: number | undefined;
     return {
-      get featureLevel() {
-        return featureLevel;
-      },
       hello: () => this.hello(kind, receiverId),
       validatePeerIdentity: (peerIdentity) =>
         validateServerIdentity(peerIdentity, clusterId, receiverId),
-      validateReply: (reply, peerIdentity) => {
-        if (reply.type === 'accepted') ({ featureLevel } = reply);
-        return this.validateReply(reply, receiverId, peerIdentity);
-      },
+      validateReply: (reply, peerIdentity) => this.validateReply(reply, receiverId, peerIdentity),
     };
   }
 
@@ -335,11 +329,24 @@ function removalMessage(serverId: ServerId): string {
   return `${server} was permanently removed from this cluster; to join again it needs another id`;
 }
 
-/** Returns an error message if the reply is a rejection or has an unsupported wire version. */
+/** Returns a rejection reason, with the remedy, if the other side is below the floor. */
+function validateFeatureLevel(name: string, level: number, isClient = false): string | undefined {
+  if (level >= floorLevel) return undefined;
+  const remedy = isClient
+    ? 'upgrade its raftchart'
+    : 'if it holds that level, run "raftchart finalize" first; ' +
+      'otherwise stop all servers, upgrade them, and start them again';
+  return (
+    `${name} has feature level ${level}, but raftchart ${ownRelease} needs at least ` +
+    `${floorLevel}; ${remedy}`
+  );
+}
+
+/** Returns an error message if the reply is a rejection, or comes from an unsupported release. */
 export function validateAcceptance(reply: HandshakeReply): string | undefined {
   if (reply.type === 'refused') return `${peerRejectionPrefix}${oneLine(reply.reason)}`;
   if (reply.version >= wireVersions.lowest && reply.version <= wireVersions.highest)
-    return undefined;
+    return validateFeatureLevel(quoted(reply.serverId), reply.featureLevel);
   return `it chose wire version ${reply.version}, which this release does not support`;
 }
 
@@ -347,6 +354,7 @@ export function validateAcceptance(reply: HandshakeReply): string | undefined {
 export class ClientHandshake implements DialerHandshake {
   readonly #clusterId: string;
   readonly #token: string;
+  /** The server's feature level, once it has replied. */
   featureLevel: number | undefined;
   /** Set if the handshake has failed in a way that no retry cures. */
   lastingFailure: LastingFailure | undefined;
@@ -384,7 +392,8 @@ export class ClientHandshake implements DialerHandshake {
 
   validateReply(reply: HandshakeReply, peerIdentity: PeerIdentity): string | undefined {
     const reason = validateAcceptance(reply);
-    if (reply.type === 'refused') this.lastingFailure = lastingFailureOf(reply);
+    if (reply.type === 'refused' && reply.cause !== undefined)
+      this.lastingFailure = { clusterId: reply.clusterId };
     if (reason !== undefined || reply.type === 'refused') return reason;
     this.featureLevel = reply.featureLevel;
     const mismatch = validateServerIdentity(peerIdentity, this.#clusterId, reply.serverId);
@@ -396,16 +405,4 @@ export class ClientHandshake implements DialerHandshake {
 export interface LastingFailure {
   /** The name of the server's cluster, if the client has asked for another. */
   readonly clusterId?: string | undefined;
-}
-
-function lastingFailureOf({
-  cause,
-  clusterId,
-  reason,
-}: HandshakeRefusal): LastingFailure | undefined {
-  if (cause !== undefined) return { clusterId };
-  // Releases before 0.6.0 send only text.
-  const match =
-    /belongs to cluster "(.+)", not to |^a client needs a token|^the client token/u.exec(reason);
-  return match === null ? undefined : { clusterId: match[1] };
 }

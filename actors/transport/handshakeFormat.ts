@@ -2,7 +2,8 @@
  * Binary encoding of the handshake frames, as specified in `docs/internals/wire.md`.
  *
  * These frames negotiate the wire version, so their layout must stay compatible forever. Later
- * versions may only append fields, and readers ignore trailing bytes.
+ * versions may only append fields, and readers ignore trailing bytes. The shorter hellos of old
+ * releases are decoded too, so that their senders can be refused with the remedy.
  */
 import type { ServerId } from '../../machines/state/entry.js';
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
@@ -36,21 +37,21 @@ export interface Hello {
   readonly token: string;
   /**
    * The cluster's fingerprint, which identifies its initial members. Empty if the dialer is a
-   * client or does not know it. Older releases do not send this field.
+   * client or does not know it.
    */
   readonly founding: string;
   /**
    * The dialer's own address, as recorded in its log. Empty for a client, and until the first
-   * membership change. Releases that do not support membership changes do not send this field.
+   * membership change.
    */
   readonly address: string;
   /** Index of the configuration entry that `address` comes from; 0 if there is none. */
   readonly configurationIndex: number;
-  /** The sender's time in ms since 1970; 0 for a client and for older releases. */
+  /** The sender's time in ms since 1970; 0 for a client. */
   readonly wallMs: number;
   /** The entries that the dialer has skipped. Absent if there are none. */
   readonly skips?: readonly AnnouncedSkip[];
-  /** A random text, with which the dialer asks for a challenge. Older releases ignore it. */
+  /** A random text, with which the dialer asks for a challenge. Release 0.8.0 ignores it. */
   readonly nonce?: string;
 }
 
@@ -79,7 +80,7 @@ export type HandshakeReply =
       readonly reason: string;
       /**
        * `removed`: the dialer was permanently removed from this cluster. The other causes are for
-       * clients, and releases before 0.6.0 do not send them.
+       * clients.
        */
       readonly cause?: (typeof refusalCauses)[number] | undefined;
       /** With `otherCluster`: the name of the listener's cluster. */

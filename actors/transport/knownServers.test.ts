@@ -1,6 +1,6 @@
 /** Tests of which peers a server admits, and at which addresses it dials them. */
 import { describe, expect, it } from 'vitest';
-import { ownFeatureLevel } from '../capabilities.js';
+import { floorLevel, ownFeatureLevel } from '../capabilities.js';
 import {
   certifiedIdentity,
   handshakeSide,
@@ -16,7 +16,7 @@ const noAddress = { address: '', configurationIndex: 0 };
 /** Returns a membership of a, b and c, with `overrides` applied. */
 function membershipOf(overrides: Partial<Reach> = {}): Reach {
   const servers = { a: 'a:1', b: 'b:1', c: 'c:1' };
-  const rest = { stores: {}, retired: [], level: 3, founding: 'a,b,c', index: 9 };
+  const rest = { stores: {}, retired: [], level: ownFeatureLevel, founding: 'a,b,c', index: 9 };
   return { servers, ...rest, ...overrides };
 }
 
@@ -55,11 +55,11 @@ describe('a handshake, once members have changed,', () => {
   it('rejects a release that is too old for the log, on either side', () => {
     const { handshake, answer } = serverWithMembership();
     const reason = '"a" runs a release that is too old for this cluster; upgrade it';
-    expect(reasonOf(answer({ featureLevel: 2 }))).toBe(reason);
+    expect(reasonOf(answer({ featureLevel: floorLevel }))).toBe(reason);
     const reply = handshakeSide('a').handshake.replyTo(handshake.hello('raft', 'a'));
-    expect(handshake.validateReply({ ...reply, featureLevel: 2 } as HandshakeReply, 'a')).toBe(
-      reason,
-    );
+    expect(
+      handshake.validateReply({ ...reply, featureLevel: floorLevel } as HandshakeReply, 'a'),
+    ).toBe(reason);
     expect(handshake.validateReply(reply, 'a')).toBeUndefined();
   });
 

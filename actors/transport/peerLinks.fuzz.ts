@@ -3,6 +3,7 @@
  * wrong identity, and messages have any size. Exactly the entitled peers exchange messages, in
  * order.
  */
+
 import net from 'node:net';
 import type { Message } from '../../machines/state/messages.js';
 import { holds, same } from '../../properties/evidence/searches/components/checks.js';
@@ -12,6 +13,7 @@ import {
   ignore,
   requestOf,
 } from '../../properties/evidence/searches/components/draws.js';
+import { floorLevel, ownFeatureLevel } from '../capabilities.js';
 import { baseAt } from '../store/wal/walStore.fuzz.js';
 import { entry } from '../testSupport/walHistory.fixture.js';
 import { memoryNetwork } from './memoryTransport.js';
@@ -57,7 +59,7 @@ export const playPeers = onVirtualNode(async (node, dice) => {
     servers: addressesOf(['s1', 's2']),
     stores: {},
     retired: [],
-    level: 5,
+    level: ownFeatureLevel,
     founding: 'f',
     index: 1,
   };
@@ -69,12 +71,13 @@ export const playPeers = onVirtualNode(async (node, dice) => {
     store: { storeId: 'emptied' },
     founding: { founding: 'other' },
     skip: { skipped: skipped.length > 0 ? [] : [{ index: 6, term: 1, members: ['s1'] }] },
-    level: { featureLevel: () => 4 },
+    level: { featureLevel: () => floorLevel },
+    release: { featureLevel: () => floorLevel - 1 },
   };
   for (let index = 10; index < 40; index += 10) {
     const defect = dice.oneIn(2)
       ? undefined
-      : dice.pick(['cluster', 'store', 'founding', 'skip', 'level']);
+      : dice.pick(['cluster', 'store', 'founding', 'skip', 'level', 'release']);
     const [peer, address] = [create('s2'), addressOf(dice.pick(['s2', 's3', 's4']))];
     const servers = { ...membership.servers, s2: address };
     const probe = () =>
@@ -85,7 +88,7 @@ export const playPeers = onVirtualNode(async (node, dice) => {
     await open(
       peer,
       's2',
-      { servers, skipped, founding: 'f', featureLevel: () => 5, ...(defect && defects[defect]) },
+      { servers, skipped, founding: 'f', ...(defect && defects[defect]) },
       () => peer.reach!({ ...membership, founding: '', servers, index }),
     );
     same('a probe checks the identity', await probe(), (!defect || defect === 'level') && 's2');

@@ -52,15 +52,6 @@ describe.each([
   });
 });
 
-it('a server of an earlier release is sent no timeouts', async () => {
-  const pair = await tcpPair();
-  const options: TransportPair['options'] = (id) => ({
-    ...pair.options(id),
-    featureLevel: () => 6,
-  });
-  expect(await timeoutsThrough({ ...pair, options })).toEqual([undefined, undefined]);
-});
-
 /** Sends two commands to an overloaded leader, and returns the timeouts that arrive. */
 async function timeoutsThrough(pair: TransportPair): Promise<unknown[]> {
   onTestFinished(() => pair.close());

@@ -1,5 +1,5 @@
 /**
- * Request streams in memory and on virtual TCP, with tiny limits, older peers, slow readers and
+ * Request streams in memory and on virtual TCP, with tiny limits, slow readers and
  * servers that fail. Each request arrives at most once, unchanged and in order, and gets one
  * response.
  */
@@ -17,7 +17,7 @@ import {
 } from '../../properties/evidence/searches/components/draws.js';
 import type { Dice } from '../../testSupport/runs/dice.js';
 import { VirtualNode } from '../../testSupport/virtualNode/nodeVirtualNode.js';
-import { featureLevelOfKind } from '../capabilities.js';
+import { floorLevel } from '../capabilities.js';
 import { encodeReport, type MembersReport } from '../membersFormat.js';
 import { omittedResultAt } from './forwardFormat.js';
 import { memoryNetwork } from './memoryTransport.js';
@@ -87,7 +87,7 @@ interface Call {
 export const playStreams = onVirtualNode(async (node, dice) => {
   const mode = dice.pick(['client', 'client', 'forward', 'forward', 'memory']);
   const [isTcp, network] = [mode !== 'memory', memoryNetwork(node.clock)];
-  const [level, countMax] = isTcp ? [dice.pick([1, 5, 7, 7]), dice.between(1, 4)] : [7, Infinity];
+  const countMax = isTcp ? dice.between(1, 4) : Infinity;
   const messageBytesMax = isTcp ? dice.pick([1_000, 100_000]) : Infinity;
   const limitsOf = (max: number) => ({
     messageBytesMax,
@@ -100,7 +100,7 @@ export const playStreams = onVirtualNode(async (node, dice) => {
     ? [tcpTransport(far), tcpTransport(near)]
     : [network.transport('s1'), network.transport('s2')];
   const servers = addressesOf(mode === 'client' ? ['s1'] : ['s1', 's2']);
-  await open(server, 's1', { servers, featureLevel: () => level });
+  await open(server, 's1', { servers, featureLevel: () => floorLevel });
   if (mode !== 'client') await open(peer, 's2', { servers });
   const connect = () =>
     mode === 'client'
@@ -151,10 +151,7 @@ export const playStreams = onVirtualNode(async (node, dice) => {
     const isFull =
       pending().filter((it) => (it.request.kind === 'watch') === (kind === 'watch')).length >=
       countMax;
-    // Whether an old release or a closed latch rejects first depends on the end that has latched.
-    if (level < featureLevelOfKind(kind) && (isLatched || isClosed || isFull)) return;
-    if (level < featureLevelOfKind(kind)) expect(call, 'threw');
-    else if (
+    if (
       isClosed ||
       isFull ||
       isOversized ||
@@ -202,8 +199,7 @@ export const playStreams = onVirtualNode(async (node, dice) => {
       ),
     ) {
       call?.cancel?.();
-      if (call && !call.expected && isTcp && level > 5)
-        [call.expected, call.goneCount] = ['threw', 1];
+      if (call && !call.expected && isTcp) [call.expected, call.goneCount] = ['threw', 1];
     },
     reconnect() {
       if (dice.oneIn(9)) return subscription.unsubscribe();
@@ -230,16 +226,12 @@ export const playStreams = onVirtualNode(async (node, dice) => {
       it.answerBytesMax,
       it.timeoutMs,
     ];
-    const downgrade = ({ request }: Call) =>
-      level > 5
-        ? request
-        : {
-            ...request,
-            timeoutMs: undefined,
-            sequence: request.kind === 'watch' ? 0 : request.sequence,
-          };
     const rule = `requests arrive unchanged and in order (${mode})`;
-    same(rule, arrivals.map(fieldsOf), fresh.map(downgrade).map(fieldsOf));
+    same(
+      rule,
+      arrivals.map(fieldsOf),
+      fresh.map(({ request }) => fieldsOf(request)),
+    );
     for (const call of fresh) {
       call.arrival = arrivals.shift()!;
       same('a request names its term', call.arrival.term, mode === 'client' ? undefined : 3);

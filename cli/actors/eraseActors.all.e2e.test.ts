@@ -15,7 +15,6 @@ import { connect } from '../../services/replicated/server/client/nodeConnect.js'
 import { devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
 import { serveMachines } from '../../services/replicated/server/nodeServeMachines.js';
 import {
-  localServer,
   patient,
   stoppedLater,
   temporaryFolder,
@@ -144,26 +143,6 @@ it('erases under `dev`', async () => {
   await run('forget');
   expect(filesWith(secret, folder)).toHaveLength(1);
   expect([(await run('erase')).exitCode, filesWith(secret, folder)]).toEqual([0, []]);
-});
-
-it('needs feature level 7, and then erases the ids from before it', async () => {
-  onTestFinished(overrideLimits({ resultGraceMs: 0 }));
-  const machines = replicate({ user });
-  const { server, options } = await localServer(machines, { holdLevel: 6 });
-  const fail = (at: typeof server) =>
-    machines
-      .actor(at, 'user', secret)
-      .execute({ type: 'fail', text: secret }, { ...patient, id: secret });
-  const erase = (at: typeof server) => actorAdmin(at).erase!({ machine: 'user', keys: [secret] });
-  await expect(fail(server)).rejects.toThrow(secret);
-  expect((await erase(server)).problems).toEqual([expect.stringContaining('feature level 7')]);
-  await server.stop();
-  const upgraded = stoppedLater(
-    await serveMachines(machines, { ...options, holdLevel: undefined }),
-  );
-  await eventually(async () => expect((await erase(upgraded)).problems).toEqual([]));
-  expect(filesWith(secret, options.folder)).toEqual([]);
-  await expect(fail(upgraded)).rejects.toThrow('its error was erased');
 });
 
 it('the progress note keeps no rest of an earlier line', () => {

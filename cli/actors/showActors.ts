@@ -114,7 +114,7 @@ export async function showActor(name: InstanceName, options: AdminOptions): Prom
   if (instance !== null && instance.deadLetters === undefined)
     return printInstances(options, instance, descriptionLines(instance));
   const { count, messages, isKeyUsed } = await withAdmin(options, (admin) =>
-    instance === null ? remainsOf(admin, name) : admin.deadLetters(name),
+    instance === null ? admin.deadLetters(name) : admin.deadLetters(name),
   );
   const lines = messages.flatMap((it) => [messageText(it), `  ${it.error}`]);
   const remedy = 'use `actors retry --messages` or `actors discard`';
@@ -126,11 +126,6 @@ export async function showActor(name: InstanceName, options: AdminOptions): Prom
   if (instance === null) throw missingInstance(name, isKeyUsed);
 }
 
-/** Reads what is kept for an instance that does not exist. An earlier release lacks this route. */
-function remainsOf(admin: ActorAdmin, name: InstanceName): ReturnType<ActorAdmin['deadLetters']> {
-  return admin.deadLetters(name).catch(() => ({ count: 0, messages: [] }));
-}
-
 function deadLettersText(count: number): string {
   return `${count} dead ${count === 1 ? 'letter' : 'letters'}`;
 }
@@ -138,7 +133,7 @@ function deadLettersText(count: number): string {
 export async function showActorHistory(name: InstanceName, options: AdminOptions): Promise<void> {
   const history = await withAdmin(options, (admin) => admin.history(name));
   if (history === null) {
-    const { isKeyUsed } = await withAdmin(options, (admin) => remainsOf(admin, name));
+    const { isKeyUsed } = await withAdmin(options, (admin) => admin.deadLetters(name));
     throw missingInstance(name, isKeyUsed);
   }
   const columns = ['time', 'cause', 'event', 'state', 'note'].map(leftColumn);

@@ -3,8 +3,7 @@ import {
   codeText,
   type GroupProgress,
 } from '../../services/platform/operations/admin/deployProgress.js';
-import { AdminHttpError } from '../../services/platform/operations/admin/httpAdmin.js';
-import { badInput, CliError } from '../cliError.js';
+import { badInput } from '../cliError.js';
 import { leftColumn, textTable } from '../terminal/textTable.js';
 import { type AdminOptions, printInstances, withAdmin } from './adminClient.js';
 
@@ -13,16 +12,7 @@ export async function showDeploy(
   options: AdminOptions,
 ): Promise<void> {
   if (machine !== undefined) throw badInput('--deploy covers all machines, so name none');
-  const progress = await withAdmin(options, (admin) =>
-    admin.deploy!().catch(async (cause: unknown) => {
-      if (!(cause instanceof AdminHttpError) || ![404, 405].includes(cause.status)) throw cause;
-      // This call fails too if the server has no actors at all.
-      await admin.machines();
-      throw new CliError(`${options.http} runs an earlier release of raftchart, without --deploy`, {
-        cause,
-      });
-    }),
-  );
+  const progress = await withAdmin(options, (admin) => admin.deploy!());
   printInstances(options, progress, [
     ...progress.groups.flatMap(groupLines),
     `The deploy is ${progress.isComplete ? 'complete' : 'not complete'}.`,

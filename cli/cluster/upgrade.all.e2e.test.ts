@@ -1,10 +1,10 @@
-/** Upgrades from the real release 0.4.0, and back. */
+/** Upgrades the store from real releases. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ownFeatureLevel, ownRelease } from '../../actors/capabilities.js';
-import { buildRelease, historyOf } from '../../bench/harness/release.js';
+import { floorLevel, ownFeatureLevel, ownRelease } from '../../actors/capabilities.js';
+import { buildRelease, historyOf, previousRelease } from '../../bench/harness/release.js';
 import { defaultEntryLimits } from '../../services/kv/store/entryLimits.js';
 import { LimitedStore } from '../../services/kv/testSupport/limitedStore.fixture.js';
 import { workMeter } from '../../services/platform/redis/protocol/workMeter.js';
@@ -18,49 +18,62 @@ import {
   testWorkspace,
 } from '../testSupport/processes.fixture.js';
 
-describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
-  it('a held upgrade can be undone, and a finalized one is reported as newer data', async () => {
-    const oldPath = (await buildRelease('0.4.0')).mainPath;
-    const workspace = testWorkspace();
-    const processes = await Processes.reserve(workspace, 3);
-    const { runs, port, connect, servers } = processes;
-    const clients = [0, 1, 2].map((n) => redisClient(port + n));
-    const start = async (n: number, program: string, ...args: string[]) => {
-      await runs[n]?.kill();
-      const options = [
-        ...processes.identity(n),
-        `--redis=127.0.0.1:${port + n}`,
-        '--election-timeout-ms=500',
-      ];
-      return (runs[n] = workspace.runScript(program, 'serve', ...options, ...args));
-    };
-    let count = 0;
-    const write = async (n: number) => {
-      count++;
-      const script = "redis.call('SETBIT', 'bits', ARGV[1] * 40000, 1)";
-      await eventually(() => clients[n]!.eval(script, 0, count));
-      expect(await eventually(() => clients[n]!.bitcount('bits'))).toBe(count);
-    };
-    const roll = async (program: string, ...args: string[]) => {
-      for (const n of clients.keys()) {
-        await start(n, program, ...args);
-        await write(n);
-      }
-    };
-    const command = (name: string, code = 0) => outputOf(workspace.run(name, connect), code);
-    const expectInfo = (n: number, text: string) =>
-      eventually(async () => expect(await clients[n]!.info()).toContain(text));
+/** Starts three servers of the store with the program of a release, and writes through each. */
+async function clusterOf(oldPath: string) {
+  const workspace = testWorkspace();
+  const processes = await Processes.reserve(workspace, 3);
+  const { runs, port, connect, servers } = processes;
+  const clients = [0, 1, 2].map((n) => redisClient(port + n));
+  const start = async (n: number, program: string, ...args: string[]) => {
+    await runs[n]?.kill();
+    const options = [
+      ...processes.identity(n),
+      `--redis=127.0.0.1:${port + n}`,
+      '--election-timeout-ms=500',
+    ];
+    return (runs[n] = workspace.runScript(program, 'serve', ...options, ...args));
+  };
+  let count = 0;
+  const write = async (n: number) => {
+    count++;
+    const script = "redis.call('SETBIT', 'bits', ARGV[1] * 40000, 1)";
+    await eventually(() => clients[n]!.eval(script, 0, count));
+    expect(await eventually(() => clients[n]!.bitcount('bits'))).toBe(count);
+  };
+  const roll = async (program: string, ...args: string[]) => {
+    for (const n of clients.keys()) {
+      await start(n, program, ...args);
+      await write(n);
+    }
+  };
+  const command = (name: string, code = 0) => outputOf(workspace.run(name, connect), code);
+  const expectInfo = (n: number, text: string) =>
+    eventually(async () => expect(await clients[n]!.info()).toContain(text));
 
-    for (const n of clients.keys()) await start(n, oldPath, '--bootstrap', servers);
-    for (const n of clients.keys()) await write(n);
+  for (const n of clients.keys()) await start(n, oldPath, '--bootstrap', servers);
+  for (const n of clients.keys()) await write(n);
+  return { workspace, runs, connect, servers, clients, start, write, roll, command, expectInfo };
+}
+
+const { version } = previousRelease;
+
+it(
+  'a held upgrade from the previous release can be undone',
+  needs(historyOf(version)),
+  async () => {
+    const oldPath = (await buildRelease(version)).mainPath;
+    const cluster = await clusterOf(oldPath);
+    const { workspace, runs, connect, servers, clients, start, write, roll, command } = cluster;
+    const hold = `--hold-level=${floorLevel}`;
+    await start(0, mainPath, hold);
+    await write(0);
     expect(await command('finalize', 1)).toContain('upgrade it first');
-    await roll(mainPath, '--hold-level=5');
+    await roll(mainPath, hold);
     expect(runs[0]!.output()).toContain(
-      `raftchart ${ownRelease}, feature level ${ownFeatureLevel}, held at 5`,
+      `raftchart ${ownRelease}, feature level ${ownFeatureLevel}, held at ${floorLevel}`,
     );
-    expect(await command('status')).toMatch(new RegExp(`${ownRelease} +5 \\(held\\)`, 'u'));
-    await expect(clients[0]!.call('RAFTCHART', 'SCRIPT-LIMIT', '0')).rejects.toThrow(
-      'not every group',
+    expect(await command('status')).toMatch(
+      new RegExp(`${ownRelease} +${floorLevel} \\(held\\)`, 'u'),
     );
     await command('snapshot');
     await outputOf(workspace.run('backup', 'held.backup', connect));
@@ -70,17 +83,24 @@ describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
     await roll(oldPath);
 
     // One server that holds the level is enough, even if it does not lead.
-    await start(2, mainPath, '--hold-level=5');
+    await start(2, mainPath, hold);
     for (const n of [0, 1]) await start(n, mainPath);
     for (const n of clients.keys()) await write(n);
-    await expectInfo(0, 'feature_level:5');
+    await cluster.expectInfo(0, `feature_level:${floorLevel}`);
     expect(await command('finalize')).toContain(`feature level ${ownFeatureLevel} is active`);
-    expect(await outputOf(await start(2, oldPath), 1)).toContain('upgrade this server');
-    await start(2, mainPath, '--hold-level=5');
-    await write(2);
-    await expectInfo(2, 'feature_level:6');
-    await command('snapshot');
-    expect(await outputOf(await start(2, oldPath), 1)).toMatch(/use a newer release\.$/mu);
+  },
+);
+
+describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
+  it('a rolling upgrade is refused with the remedy, and that remedy works', async () => {
+    const { runs, clients, start, write } = await clusterOf((await buildRelease('0.4.0')).mainPath);
+    const upgraded = await start(0, mainPath);
+    await eventually(() => expect(upgraded.output()).toContain('stop all servers, upgrade them'));
+    await write(1);
+    await Promise.all(runs.map((run) => run.kill()));
+    for (const n of clients.keys()) await start(n, mainPath);
+    for (const n of clients.keys()) await write(n);
+    expect(await clients[0]!.call('RAFTCHART', 'SCRIPT-LIMIT', '0')).toBe('OK');
   });
 
   it('entries on long strings and JSON have the same results and the same charges', async () => {

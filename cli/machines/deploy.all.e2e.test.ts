@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../actors/time/clock.js';
 import { sleep } from '../../actors/time/retry.js';
 import { identityArgs } from '../../bench/harness/clusterLayout.js';
-import { buildRelease, historyOf } from '../../bench/harness/release.js';
+import { buildRelease, historyOf, previousRelease } from '../../bench/harness/release.js';
 import { shardOf } from '../../services/replicated/log/sharding/shardsOfRequest.js';
 import { shardCount } from '../../services/replicated/model/state/shardMapping.js';
 import { eventually, hangTimeoutMs } from '../../testSupport/eventually.js';
@@ -233,10 +233,10 @@ it.each([
   { groups: 1, editsPerDeploy: 12 },
   { groups: 2, editsPerDeploy: 6 },
 ])(
-  '$groups groups go from 0.4.0 through fourteen edits and back',
-  needs(historyOf('0.4.0')),
+  '$groups groups go from the previous release through fourteen edits and back',
+  needs(historyOf(previousRelease.version)),
   async ({ groups, editsPerDeploy }) => {
-    const release = await buildRelease('0.4.0');
+    const release = await buildRelease(previousRelease.version);
     const workspace = projectWith({ 'machines.js': source, 'old/machines.js': source });
     mkdirSync(path.join(workspace.folder, 'old/node_modules'));
     symlinkSync(release.folder, path.join(workspace.folder, 'old/node_modules/raftchart'));

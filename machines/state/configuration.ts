@@ -68,6 +68,11 @@ export function serversOf(config: Configuration): readonly ServerId[] {
 export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
   Partial<ChangeRecord>;
 
+/** Whether the members have ever changed. Only then does the log know their current addresses. */
+export function hasChangedMembers({ level }: Pick<Configuration, 'level'>): boolean {
+  return level > noChanges.level;
+}
+
 /**
  * Encodes a configuration entry. JSON is used because these entries are rare and small, and
  * readable text helps with debugging. Until the first membership change, only `members` and
@@ -75,7 +80,7 @@ export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
  */
 export function encodeConfiguration(config: ConfigurationContent): Uint8Array {
   const { members, outgoing, wanted, retired, level = noChanges.level, founding } = config;
-  const changes = level > noChanges.level ? { wanted, retired, level, founding } : {};
+  const changes = hasChangedMembers({ level }) ? { wanted, retired, level, founding } : {};
   return new TextEncoder().encode(JSON.stringify({ members, outgoing, ...changes }));
 }
 

@@ -15,10 +15,10 @@ export const entryKinds = [
   'openSession', //   opens a client session, whose id is this entry's index (thesis §6.3)
   'closeSession', //  closes a client session
   'tick', //          advances log time (`stampMs`) and does nothing else
-  'newerCommand', //  a command that earlier releases would apply differently
-  'level4Command', // a command that servers below feature level 4 would apply differently
+  'newerCommand', //  a command that an earlier release has logged
+  'level4Command', // a command whose opcode must be known, or the server stops
   'recovery', //      marks an offline recovery, which may have lost committed entries
-  'level5Command', // a command with limits on its work, which need feature level 5
+  'level5Command', // a command with limits on its work
 ] as const;
 
 /** The kind of a log entry: a client command or one of the internal kinds. */

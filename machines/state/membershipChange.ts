@@ -16,7 +16,7 @@ import {
 } from './configuration.js';
 import type { ServerId } from './entry.js';
 
-/** The feature level that all servers must support before the first membership change. */
+/** The feature level that added membership changes. The first change writes it into the log. */
 export const membershipFeatureLevel = 3;
 
 /** Returns the phase of the membership change that a configuration describes. */

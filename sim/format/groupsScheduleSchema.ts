@@ -1,5 +1,6 @@
 /** The extra fields of a schedule file that runs the key-value service with several groups. */
 
+import { floorLevel } from '../../actors/capabilities.js';
 import { sitesOf } from '../groups/groupPlacement.js';
 import type { GroupsSchedule } from '../groups/groupsSchedule.js';
 import type { Schema, ValidationError } from './schema.js';
@@ -66,13 +67,17 @@ export function withGroupFields(base: Schema): Schema {
     tinyStructures: { type: 'boolean', description: 'The store splits data at tiny sizes.' },
     dataBytes: { type: 'integer', minimum: 1, description: 'Limits the data of a process.' },
     clientBytes: { type: 'integer', minimum: 1, description: 'Limits all buffers of a process.' },
-    holdLevel: { type: 'integer', minimum: 5, description: 'Processes hold this feature level.' },
+    holdLevel: {
+      type: 'integer',
+      minimum: floorLevel,
+      description: 'Processes hold this feature level.',
+    },
     oldPeers: {
       type: 'object',
       description: 'Until this time, each server sees its peers at this feature level.',
       additionalProperties: false,
       required: ['featureLevel', 'untilMs'],
-      properties: { featureLevel: { type: 'integer', minimum: 1 }, untilMs: at },
+      properties: { featureLevel: { type: 'integer', minimum: floorLevel }, untilMs: at },
     },
     bufferBytes: {
       type: 'integer',

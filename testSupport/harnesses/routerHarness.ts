@@ -41,9 +41,7 @@ export function requested(kind: RequestKind, name: number): ForwardRequest {
 export interface RouterHarnessOptions {
   readonly encodeValue?: (value: unknown) => Uint8Array;
   readonly watch?: BytesStateMachine['watch'];
-  readonly isNewer?: BytesStateMachine['isNewer'];
   /** The feature levels of the other servers. */
-  readonly featureLevels?: Transport['featureLevels'];
   readonly random?: () => number;
 }
 
@@ -51,8 +49,6 @@ export interface RouterHarnessOptions {
 export function startRouter({
   encodeValue = (value) => value as Uint8Array,
   watch,
-  isNewer,
-  featureLevels,
   random,
 }: RouterHarnessOptions = {}) {
   const clock = new ManualClock();
@@ -79,7 +75,7 @@ export function startRouter({
     events$,
     applied$,
     whenApplied: (index: number, callback: ReadCallback) => waits.add(index, callback),
-    stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
+    stateMachine: { query: (bytes: Uint8Array) => bytes, watch },
     lastApplied: 1,
     groupCommit: { isHolding: false },
     pause: { isHolding: false },
@@ -134,7 +130,7 @@ export function startRouter({
       },
     };
   };
-  const transport = { forwarded$, clients$, forward, featureLevels } as unknown as Transport;
+  const transport = { forwarded$, clients$, forward } as unknown as Transport;
   const router = new Router({ actor, transport, clock, encodeValue, timeoutMs, random });
 
   const ended: Record<string, string[]> = {};

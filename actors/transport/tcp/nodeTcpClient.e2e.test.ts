@@ -99,7 +99,7 @@ describe('a client', () => {
     expect(forwarded, 'no request was emitted as forwarded').toBe(0);
   });
 
-  it('keeps the order of requests when the first one must wait for the handshake', async () => {
+  it('keeps the order of requests that wait for the handshake', async () => {
     const pair = await pairOf();
     await openPair(pair);
     const arrived = collectRequests(pair.a);

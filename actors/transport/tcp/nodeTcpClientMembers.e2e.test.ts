@@ -6,7 +6,6 @@ import {
 } from '../../../testing/contracts/transportPair.js';
 import { slow } from '../../../testSupport/sampling.js';
 import { encodeReport } from '../../membersFormat.js';
-import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded } from '../transport.js';
 import { TcpClient } from './nodeTcpClient.js';
@@ -19,7 +18,7 @@ function clientOf(port: number, prefersLeader = false) {
 }
 
 describe('a members request', () => {
-  it('is held until the handshake shows that the server supports it', async () => {
+  it('gets its response if it is sent before the handshake', async () => {
     const pair = await pairOf();
     await openTransport(pair.a, pair.options('a'));
     pair.a.clients$.subscribe((request) =>
@@ -44,24 +43,6 @@ describe('a members request', () => {
     });
     clientOf(pair.ports.a).request(sessionlessRequest('command', Uint8Array.of(1)), () => {});
     await eventually(() => requestCount > 1, 'it is asked again');
-  });
-
-  it('is never sent to a server that does not support it', async () => {
-    const pair = await pairOf();
-    const receivedFrames: Uint8Array[] = [];
-    await startSilentServer(pair, (body) => receivedFrames.push(body.slice()));
-    const client = clientOf(pair.ports.b);
-    const responses: ForwardAnswer[] = [];
-    client.request(sessionlessRequest('changeMembers', Uint8Array.of(1)), (response) =>
-      responses.push(response),
-    );
-    await eventually(() => responses.length === 1, 'the response arrives');
-    expect(responses).toEqual([
-      { type: 'threw', message: expect.stringContaining('runs an older release') },
-    ]);
-    client.request(sessionlessRequest('command', Uint8Array.of(2)), () => {});
-    await eventually(() => receivedFrames.length > 0, 'a command arrives');
-    expect(receivedFrames).toHaveLength(1);
   });
 });
 

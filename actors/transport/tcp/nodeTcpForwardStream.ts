@@ -1,6 +1,5 @@
 /** Sends requests over a dedicated connection, so that a large command never delays a heartbeat. */
 
-import { supports } from '../../capabilities.js';
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
 import { type ClientStream, type StreamListener, tooManyWatches } from '../clientStream.js';
@@ -12,7 +11,6 @@ import {
 import type { DialerHandshake } from '../handshake.js';
 import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingRequests.js';
 import { RejectionLatch } from '../rejectionLatch.js';
-import { olderReleaseMessage, requiredFeatureLevel } from '../requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
 import { isCancellable, whenCancelled } from '../watchCancellation.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
@@ -39,11 +37,6 @@ export class TcpForwardStream implements ClientStream {
   readonly #latch: RejectionLatch;
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
-  readonly #handshake: DialerHandshake;
-  /** Requests that wait for the peer's feature level, and the requests behind them. */
-  readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
-  /** The ids of the watches that were cancelled before the peer's feature level was known. */
-  readonly #heldCancellations: number[] = [];
   #watchCount = 0;
   #backgroundCount = 0;
   #isEstablished = false;
@@ -62,7 +55,6 @@ export class TcpForwardStream implements ClientStream {
     this.#term = term;
     this.#latch = new RejectionLatch(term === 0);
     this.#listener = listener;
-    this.#handshake = handshake;
     runDialerHandshake(outgoing, handshake, limits.handshakeMs, (rejection) =>
       rejection === undefined ? this.#onEstablished() : this.#end(rejection),
     );
@@ -95,10 +87,6 @@ export class TcpForwardStream implements ClientStream {
   ): void {
     const connection = this.#connection;
     if (connection.isEnded) return respondAsync(onResponse, transportResponses.notConnected);
-    if (!this.#isEstablished && this.#mustAwaitHandshake(request)) {
-      this.#heldRequests.push([request, onResponse, isBackground]);
-      return;
-    }
     const rejection = this.#latch.rejectionOf(request) ?? this.#checkSendable(request);
     if (rejection !== undefined)
       return respondAsync(onResponse, this.#latch.record(request, rejection));
@@ -107,9 +95,8 @@ export class TcpForwardStream implements ClientStream {
     const { length } = bytes;
     const hasLargePayload = length >= largePayloadBytesMin;
     const sent = request.kind === 'watch' ? this.#withSafeLifetime(request) : request;
-    const hasTimeouts = supports(this.#handshake.featureLevel, 'requestTimeouts');
     const frame = connection.beginFrame();
-    encodeForwardRequest(frame, id, this.#term, sent, !hasLargePayload, hasTimeouts);
+    encodeForwardRequest(frame, id, this.#term, sent, !hasLargePayload);
     if (hasLargePayload ? connection.endLongFrame(bytes) : connection.endFrame()) {
       if (request.kind === 'watch') whenCancelled(request, () => this.#cancelWatch(id));
       return;
@@ -126,32 +113,18 @@ export class TcpForwardStream implements ClientStream {
 
   /** A watch that cannot be cancelled is not kept open, since abandoned ones would pile up. */
   #withSafeLifetime(watch: ForwardRequest): ForwardRequest {
-    const canCancel =
-      isCancellable(watch) && supports(this.#handshake.featureLevel, 'watchCancellation');
-    return canCancel || watch.sessionId !== 0 ? watch : { ...watch, sequence: 0 };
+    return isCancellable(watch) || watch.sessionId !== 0 ? watch : { ...watch, sequence: 0 };
   }
 
-  /** An earlier release keeps the watch until its result changes or its time is up. */
   #cancelWatch(id: number): void {
     const connection = this.#connection;
-    if (!this.#isEstablished) return void this.#heldCancellations.push(id);
-    if (connection.isEnded || !supports(this.#handshake.featureLevel, 'watchCancellation')) return;
+    if (connection.isEnded) return;
     encodeWatchCancellation(connection.beginFrame(), id);
     connection.endFrame();
   }
 
-  /** Whether a request needs the peer's level, or would overtake a request that does. */
-  #mustAwaitHandshake({ kind, sequence, timeoutMs }: ForwardRequest): boolean {
-    if (timeoutMs !== undefined || (kind === 'watch' && sequence > 0)) return true;
-    const hasHeldRequest = this.#heldRequests.some(([, , isBackground]) => !isBackground);
-    return requiredFeatureLevel(kind) > 0 || hasHeldRequest;
-  }
-
   /** Returns an error response if the request must not be sent. Watches have their own limit. */
   #checkSendable({ kind }: ForwardRequest): ForwardAnswer | undefined {
-    const { featureLevel = Number.POSITIVE_INFINITY } = this.#handshake;
-    if (featureLevel < requiredFeatureLevel(kind))
-      return { type: 'threw', message: olderReleaseMessage('the contacted server') };
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     if (this.#connection.unsentBytes > queueBytesMax) return transportResponses.overloaded;
     if (kind !== 'watch')
@@ -187,15 +160,11 @@ export class TcpForwardStream implements ClientStream {
       },
       onEnd: (reason) => this.#end(reason),
     };
-    for (const heldRequest of this.#heldRequests.splice(0)) this.request(...heldRequest);
-    for (const id of this.#heldCancellations.splice(0)) this.#cancelWatch(id);
   }
 
   #end(reason: string): void {
     this.#isEnded = true;
     // If the handshake did not complete, no request was sent, so all of them fail with `notDone`.
-    for (const [, onResponse] of this.#heldRequests.splice(0))
-      respondAsync(onResponse, notConnectedResponse(reason));
     this.#pending.settleAll(
       this.#isEstablished ? transportResponses.streamEnded : notConnectedResponse(reason),
     );

@@ -87,7 +87,7 @@ function sendHello(
   connection.writeNow((writer) => encodeHello(writer, hello));
 }
 
-/** Releases before 0.6.0 send no cause, so the text decides. */
+/** A missing token and a wrong one have the same cause, so the text decides. */
 function asksForToken(reply: HandshakeReply): boolean {
   return reply.type === 'refused' && reply.reason.startsWith('a client needs a token');
 }

@@ -169,7 +169,8 @@ describe('a silent server', () => {
     await startSilentServer(pair, (body) => void frames.push(body[1]!));
     const { sendRequest, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 60_000 });
     sendRequest('watch');
-    await eventually(() => frames.length === 1, 'the watch arrives');
+    const watchCode = 16;
+    await eventually(() => frames.includes(watchCode), 'the watch arrives');
     const command = sendRequest('command');
     await eventually(() => command.length === 1, 'the command is given up');
     expect(reasons.join()).toContain('no response to pending requests for 30 ms');

@@ -65,8 +65,8 @@ describe('the table of servers', () => {
       'RELEASE LEVEL';
     expect(header).toEqual(['ADDRESS', expectedHeader]);
     expect(rows).toEqual([
-      ['h:1', 's1 follower 7 s2 90 89 - 11 42 ok 5 15% <0.5.0 -'],
-      ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15% <0.5.0 -'],
+      ['h:1', 's1 follower 7 s2 90 89 - 11 42 ok 5 15% - -'],
+      ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15% - -'],
       ['h:3', '- down - - - - - - - - - - - -'],
     ]);
   });

@@ -138,7 +138,7 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'DISK', align: 'left', cellOf: ({ disk }) => disk },
   { title: 'KEYS', align: 'right', cellOf: ({ keys }) => keys },
   { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
-  { title: 'RELEASE', align: 'left', cellOf: ({ release }) => release ?? '<0.5.0' },
+  { title: 'RELEASE', align: 'left', cellOf: ({ release }) => release },
   { title: 'LEVEL', align: 'left', cellOf: levelText },
 ];
 
@@ -260,7 +260,7 @@ function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string |
 
 function levelText({ featureLevel }: KvReport): string | undefined {
   if (featureLevel === undefined) return undefined;
-  return `${featureLevel.active || '-'}${featureLevel.held === undefined ? '' : ' (held)'}`;
+  return `${featureLevel.active}${featureLevel.held === undefined ? '' : ' (held)'}`;
 }
 
 function roundedMs(ms: number | undefined): number | undefined {

@@ -115,7 +115,6 @@ class OneOwnerWatch implements GroupsWatch {
       owned: status.owned,
       moving: status.open,
       isRecovering: isRecovering(status),
-      featureLevel: machine.stateReports?.loggedFeatureLevel?.(0),
     });
     if (status.recovery !== undefined) this.#rolledBackGroups.delete(group);
     if (this.#rolledBackGroups.has(group)) return undefined;

@@ -4,7 +4,7 @@
  * commands and keys. `loadWriter.ts` writes the requests.
  */
 import * as fc from 'fast-check';
-import { holdLevelMin } from '../../../actors/capabilities.js';
+import { floorLevel } from '../../../actors/capabilities.js';
 import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import { groupName } from '../../../services/platform/sharding/admin/groupName.js';
 import type { ShardsEvent } from '../../../services/platform/sharding/shards/planning/nextConfiguration.js';
@@ -161,10 +161,7 @@ function featureOf(
       // A lower limit would evict the operator, whose reports have a few kB.
       return { clientBytes: 6_000 + 100 * choice };
     case 'oldPeers':
-      // The model of scripts assumes the limits of feature level 5.
-      return theme === 'strings' || theme === 'listAppend'
-        ? { oldPeers: { featureLevel: 4, untilMs: timeOf(time) } }
-        : {};
+      return { oldPeers: { featureLevel: floorLevel, untilMs: timeOf(time) } };
     case 'chores': {
       const load = chores.map(({ time: choreTime, type, group }, n) => {
         const fields = {
@@ -206,7 +203,7 @@ function upgradeOf(
     client: firstFinalizingClient + n,
     command: ['RAFTCHART FINALIZE'],
   }));
-  return { holdLevel: holdLevelMin, load: [...finalizations, ...limits] };
+  return { holdLevel: floorLevel, load: [...finalizations, ...limits] };
 }
 
 /** Returns the operator's requests to repair each group that was recovered from one server. */

@@ -1,11 +1,9 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
-import { invariant } from '../../../machines/basics/invariant.js';
 import { kvService } from '../../../services/kv/service/kvService.js';
 import { HostProcess } from '../../../services/platform/host/hostProcess.js';
 import type { CommandPort } from '../../../services/platform/redis/commandPort.js';
 import type { RedisLimits } from '../../../services/platform/redis/limits.js';
-import { reservedOpcodes } from '../../../services/platform/redis/protocol/commandEncoding.js';
 import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import type { Linearization } from '../../../sim/analysis/linearization.js';
 import { type SiteProcess, sitesOf } from '../../../sim/groups/groupPlacement.js';
@@ -206,13 +204,6 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#appliedIndexes.set(group, index);
     for (const token of tokenNamesIn(decoder.decode(bytes))) this.#loggedTokens.add(token);
     this.#keyChanges.onApplied(applied);
-    const { holdLevel, servers, founders, losses = [] } = this.#schedule;
-    if (bytes?.[0] === reservedOpcodes.adoptLevel6 && holdLevel !== undefined) {
-      const finalizations = this.history.filter(({ input }) => input === 'RAFTCHART FINALIZE');
-      // A recovered group has one member, and so may a group whose members change.
-      const membersMin = losses.length > 0 || founders !== undefined ? 1 : servers;
-      invariant(finalizations.length >= membersMin, 'HeldUntilAllFinalize');
-    }
   }
 
   #onLoss(loss: GroupLoss): void {

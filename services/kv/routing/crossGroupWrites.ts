@@ -3,18 +3,16 @@
  * be split by group, it fails with CROSSSLOT. Redis Cluster gives the same error for any command
  * that spans slots.
  */
-import { capabilities, supports } from '../../../actors/capabilities.js';
 import type { OnOutcome, PortOutcome } from '../../platform/redis/commandPort.js';
 import { defaultRedisLimits } from '../../platform/redis/limits.js';
 import {
   CommandReader,
-  encodeCommand,
   firstQueryOpcode,
   mergeCommands,
 } from '../../platform/redis/protocol/commandEncoding.js';
 import { crossSlot } from '../../platform/redis/protocol/errors.js';
 import { latin1 } from '../../platform/redis/protocol/latin1.js';
-import { errorReply, ok, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
+import { errorReply, ok, type Reply } from '../../platform/redis/protocol/reply.js';
 import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import type { SendCommand } from '../../platform/sharding/transactions/coordinator.js';
 import { LivenessProbe } from '../../platform/sharding/transactions/livenessProbe.js';
@@ -26,12 +24,7 @@ import {
   type BatchableOptions,
   TransactionBatcher,
 } from '../../platform/sharding/transactions/transactionBatcher.js';
-import {
-  isOpenEnded,
-  mayHaveLongReply,
-  needsLevel4,
-  needsLevel5,
-} from '../store/commands/commandTraits.js';
+import { isOpenEnded, mayHaveLongReply } from '../store/commands/commandTraits.js';
 import { operation } from '../store/kvCommand.js';
 import type { CrossGroupOptions } from './crossGroupReads.js';
 import { outcomeWithReply } from './slotRouter.js';
@@ -61,8 +54,6 @@ const { transactions } = slotCodec;
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
-  /** For each group, the feature level that its log is known to require of its servers. */
-  readonly #requiredLevels = new Map<string, number>();
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
 
   constructor(options: CrossGroupWritesOptions) {
@@ -83,23 +74,12 @@ export class CrossGroupWrites {
     const initialSplit = splitCommand(command, groupOf);
     if (initialSplit === undefined) return this.#confirmCrossSlot(command, attempt, done);
     if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
-    const uncheckedGroup = this.#uncheckedGroupOf(command, initialSplit);
-    if (uncheckedGroup !== undefined)
-      return this.#requireLevel(
-        uncheckedGroup,
-        levelOf(command),
-        () => this.run(command, done, attempt),
-        done,
-      );
     let split: SplitCommand | undefined = initialSplit;
     let isSplitFresh = true;
     const options: BatchableOptions<Uint8Array, Reply> = {
       parts: () => {
         if (!isSplitFresh) split = splitCommand(command, groupOf);
         isSplitFresh = false;
-        // A slot move may have added a group whose feature level has not been checked yet.
-        if (split !== undefined && this.#uncheckedGroupOf(command, split) !== undefined)
-          return undefined;
         return split && [...split.parts].map(([group, commands]) => ({ group, commands }));
       },
       onRedirect,
@@ -113,35 +93,12 @@ export class CrossGroupWrites {
     };
     const onOutcome = (outcome: TransactionOutcome<Reply>) => {
       if (split === undefined) return this.#confirmCrossSlot(command, attempt, done);
-      if (this.#uncheckedGroupOf(command, split) !== undefined)
-        return this.run(command, done, attempt);
       // Mark it as redirected, since a transaction has no log index by which to order reads.
       const result = outcomeOf(outcome, split);
       done(result.type === 'done' ? { ...result, wasRedirected: true } : result);
     };
     if (mayBatch(command)) this.#batcher.transact(options, onOutcome);
     else transact(options, onOutcome);
-  }
-
-  #uncheckedGroupOf(command: Uint8Array, { parts }: SplitCommand): string | undefined {
-    const level = levelOf(command);
-    return [...parts.keys()].find((group) => (this.#requiredLevels.get(group) ?? 0) < level);
-  }
-
-  /**
-   * Writes an entry that requires a feature level to a group's log, before any group takes locks.
-   * Older servers then reject that log and its snapshots. The transaction's own entries would not
-   * have this effect, since they are the same at every feature level.
-   */
-  #requireLevel(group: string, level: number, proceed: () => void, done: OnOutcome): void {
-    const isLevel5 = supports(level, 'level5Commands');
-    const entry = encodeCommand(isLevel5 ? operation.requireLevel5 : operation.trackCreations, 0);
-    this.#options.access(group).execute(entry, (outcome) => {
-      if (outcome.type !== 'done') return done({ type: 'notDone', reason: outcome.reason });
-      if (outcome.value[0] === replyType.error) return done(outcome);
-      this.#requiredLevels.set(group, Math.max(level, this.#requiredLevels.get(group) ?? 0));
-      proceed();
-    });
   }
 
   /**
@@ -162,12 +119,6 @@ export class CrossGroupWrites {
       });
     }
   }
-}
-
-/** Returns the feature level that a command's groups must be checked for, or 0 if there is none. */
-function levelOf(command: Uint8Array): number {
-  if (needsLevel5(command)) return capabilities.level5Commands;
-  return needsLevel4(command) ? capabilities.level4Commands : 0;
 }
 
 /**

@@ -1,13 +1,10 @@
 /** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
-import { supports } from '../../../actors/capabilities.js';
-import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
 import type { PortOutcome, PortSuccess } from '../../platform/redis/commandPort.js';
 import {
   commandFromFields,
   firstQueryOpcode,
 } from '../../platform/redis/protocol/commandEncoding.js';
 import { FieldReader } from '../../platform/redis/protocol/fields.js';
-import { latin1 } from '../../platform/redis/protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../../platform/redis/protocol/reply.js';
 import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
@@ -85,24 +82,19 @@ function timedOut({ why, shard }: ShardObjection): PortOutcome {
   return outcomeWithReply(errorReply(`${error}; nothing was done, try again`));
 }
 
-const isOlderReleaseError = (reply: Reply): boolean =>
-  reply[0] === replyType.error && latin1(reply).endsWith(olderReleaseMessage(''));
-
 export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   sizeOf: (command) => command.length,
-  // Reads can be batched, because a batch stops before its replies get too long. Writes of feature
-  // level 4, such as scripts, can too, because they limit their own replies. WATCH cannot be
+  // Reads can be batched, because a batch stops before its replies get too long. Writes with raw
+  // arguments, such as scripts, can too, because they limit their own replies. WATCH cannot be
   // batched: a later write in the same entry would leave the key's version unchanged.
   mayBatch: (command) =>
     (command[0]! >= firstQueryOpcode && command[0] !== operation.versions) ||
     (command[0]! < firstQueryOpcode && !mayHaveLongReply(command)) ||
-    supports(operationsByOpcode[command[0]!]?.level, 'level4Commands'),
+    operationsByOpcode[command[0]!]?.hasRawArguments === true,
   // The reply to a read can be megabytes long, and a batch would copy it on every server.
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
   join: (commands) => commandFromFields(operation.batch, 0, commands),
   split(outcome, length) {
-    // Unbatch, so that a command that is too new for a server does not fail the other commands.
-    if (outcome.type === 'done' && isOlderReleaseError(outcome.value)) return [];
     // If the batch failed, every command gets that failure.
     if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {
       return Array.from({ length }, () => outcome);

@@ -7,7 +7,7 @@ import { crossSlot } from '../../platform/redis/protocol/errors.js';
 import type { ShardObjection } from '../../platform/sharding/shardable/shardable.js';
 import type { RoutingTable } from '../../platform/sharding/shards/routing/routingTable.js';
 import type { ShardRequest } from '../../platform/sharding/shards/routing/shardRequest.js';
-import { needsLevel4, onlyReads } from '../store/commands/commandTraits.js';
+import { needsCommonGroup, onlyReads } from '../store/commands/commandTraits.js';
 import { operation } from '../store/kvCommand.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
@@ -141,7 +141,7 @@ export class SlotRouting {
    */
   #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
     const { access, hosted, routingTable } = this.#options;
-    if (kind === 'execute' && needsLevel4(command)) {
+    if (kind === 'execute' && needsCommonGroup(command)) {
       const [firstGroup] = groupNamesOf(routingTable.plan, hosted);
       this.#scripts.executeWithoutKeys(firstGroup!, command, done);
     } else if (!this.#scripts.runInAllGroups(kind, command, done)) {

@@ -5,14 +5,13 @@ import { operation } from '../store/kvCommand.js';
 import { plainReply, TestStore } from '../testSupport/testStore.fixture.js';
 import { WriteCoalescer } from './writeCoalescer.js';
 
-function start(featureLevel = 4) {
+function start() {
   const store = new TestStore();
   const entries: Parameters<GroupAccess['execute']>[] = [];
   const deferred: (() => void)[] = [];
   const group: GroupAccess = {
     execute: (command, done) => void entries.push([command, done]),
     query() {},
-    lowestFeatureLevel: () => featureLevel,
   };
   const coalescer = new WriteCoalescer(() => group, {
     defer: (run) => void deferred.push(run),
@@ -75,11 +74,4 @@ it('gives every command of a batch its failure', () => {
   endTick();
   entries[1]![1]({ type: 'unknown', reason: 'the leader was lost' });
   expect(results).toEqual(['unknown', 'unknown', 'unknown']);
-});
-
-it('makes no batch while the group has an older server', () => {
-  const { entries, send, endTick } = start(3);
-  send('INCR k', 20);
-  endTick();
-  expect(entries).toHaveLength(20);
 });

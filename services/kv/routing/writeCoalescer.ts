@@ -3,7 +3,6 @@
  * tick share a log entry, because the overhead of an entry exceeds the cost of such a write.
  * Commands keep their order, and are submitted within the tick in which they arrive.
  */
-import { supports } from '../../../actors/capabilities.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { GroupAccess } from '../../platform/host/connections/hostedGroup.js';
 import type { OnOutcome } from '../../platform/redis/commandPort.js';
@@ -44,13 +43,11 @@ export class WriteCoalescer {
   };
 
   #submitCollected(group: GroupAccess): void {
-    // Batch only if all servers support it. An older server would fail the whole batch.
-    const mayBatch = supports(group.lowestFeatureLevel?.(), 'writeBatches');
     // Iterate over the live arrays, so that commands added by callbacks are submitted in order.
     const [commands, callbacks] = [this.#commands, this.#callbacks];
     for (let from = 0; from < commands.length; ) {
       let to = from;
-      const toMax = mayBatch ? Math.min(commands.length, from + batchLengthMax) : from;
+      const toMax = Math.min(commands.length, from + batchLengthMax);
       while (to < toMax && isShortWrite(commands[to]!)) to++;
       if (to - from > 1) submitBatch(group, commands.slice(from, to), callbacks.slice(from, to));
       else group.execute(commands[from]!, callbacks[from]!);

@@ -2,15 +2,11 @@
  * Turns on a group's tracking of key creations (`../store/keyCreations.ts`) when a client first
  * watches a missing key.
  *
- * Servers below feature level 4 do not track creations, and would disagree on the result of EXEC.
- * So the leader enables tracking with a log entry that such servers refuse to read, unless it knows
- * of such a server. Until the entry is applied, WATCH gets a `busy` redirect, which the
- * front ends of all releases retry. If no client ever watches a missing key, the group writes
- * nothing that prevents a downgrade.
+ * The leader enables tracking with a log entry. Until that entry is applied, WATCH gets a `busy`
+ * redirect, which the front end retries. So a group whose clients never watch a missing key does
+ * not pay for the tracking.
  */
 
-import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { capabilities } from '../../../actors/capabilities.js';
 import { type ProposedEntry, proposal } from '../../../machines/state/entry.js';
 import type { GroupHooks } from '../../platform/host/group/groupStateMachine.js';
 import { encodeCommand } from '../../platform/redis/protocol/commandEncoding.js';
@@ -32,18 +28,13 @@ export function creationTrackingHooks({
   store,
   propose,
 }: CreationTrackingOptions): GroupHooks {
-  let leaderContext: LeaderContext<Uint8Array> | undefined;
+  let isLeading = false;
   let isProposed = false;
-  const hasOlderServer = (): boolean => {
-    const level = leaderContext?.level?.() ?? 0;
-    // The level is 0 while a server has not connected. That must not weaken WATCH.
-    return level > 0 && level < capabilities.creationTracking;
-  };
   return {
-    lead(context: LeaderContext<Uint8Array>) {
-      leaderContext = context;
+    lead() {
+      isLeading = true;
       return () => {
-        leaderContext = undefined;
+        isLeading = false;
       };
     },
     answerQuery(query) {
@@ -53,9 +44,9 @@ export function creationTrackingHooks({
           ? watchOutlook.keyMissing
           : watchOutlook.keysExist;
       }
-      if (!store.needsCreationTracking(query) || hasOlderServer()) return undefined;
-      if (leaderContext !== undefined && !isProposed) {
-        const entry = proposal('level4Command', encodeCommand(operation.trackCreations, 0));
+      if (!store.needsCreationTracking(query)) return undefined;
+      if (isLeading && !isProposed) {
+        const entry = proposal('command', encodeCommand(operation.trackCreations, 0));
         isProposed = propose(entry, () => {
           isProposed = false;
         });

@@ -27,8 +27,7 @@ function leaders(groupCount: number) {
       contentBytes: () => store.machine.contentBytes(),
       unappliedBytes: () => unappliedBytes,
     });
-    const lowestFeatureLevel = () => capabilities.boundedEntries;
-    const limiter = new EntryLimiter({ store: store.machine, lowestFeatureLevel, dataCeiling });
+    const limiter = new EntryLimiter({ store: store.machine, dataCeiling });
     /** Appends a command, and returns the function that applies it. */
     const append = (command: Command) => {
       const request = (

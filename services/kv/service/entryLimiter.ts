@@ -2,10 +2,8 @@
  * Puts limits into log entries on the leader, and hands them to the store on every server
  * (`../store/entryLimits.ts`).
  *
- * Limits start once all servers of the group have feature level 5. From the first entry with limits
- * on, the group keeps using them, also while the level of a stopped server is unknown. A command
- * that level 5 added always gets limits: its kind of request is rejected while a server is known to
- * be older.
+ * The limits depend on the group's settings, so commands wait until the group has adopted them
+ * (`./levelAdoption.ts`).
  */
 
 import type { SlicedEntry } from '../../../actors/applying/slicing.js';
@@ -16,7 +14,6 @@ import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import { withoutStamp } from '../../platform/sharding/admin/identityStamp.js';
 import type { TransactionCommand } from '../../platform/sharding/transactions/transactionCommand.js';
 import {
-  changesAtLevel5,
   hasLevel5Opcode,
   isOpenEnded,
   mayAddData,
@@ -35,7 +32,6 @@ import type { DataCeiling } from './dataCeiling.js';
 
 export interface EntryLimiterOptions {
   readonly store: LimitedStore;
-  readonly lowestFeatureLevel: () => number;
   /** Returns the limits for the next entry, where they differ from the defaults. */
   readonly limits?: (() => Partial<EntryLimits> | undefined) | undefined;
   /** Enforces `maxmemory`. Default: the data has no limit. */
@@ -63,6 +59,7 @@ export class EntryLimiter implements EntryEnvelope {
 
   /** Implements `BytesStateMachine.shouldDelay`. */
   shouldDelay(request: Uint8Array): boolean {
+    if (this.#options.store.settings() === undefined) return true;
     const isCrowded = this.#options.dataCeiling?.isCrowded(request.length) === true;
     return isCrowded && needOf(withoutStamp(request)).mayAddData;
   }
@@ -74,17 +71,13 @@ export class EntryLimiter implements EntryEnvelope {
 
   /** Implements `BytesStateMachine.withLimits`. */
   withLimits(request: Uint8Array): Uint8Array | undefined {
-    const { store, lowestFeatureLevel, dataCeiling } = this.#options;
+    const { dataCeiling } = this.#options;
     const command = withoutStamp(request);
     const need = needOf(command);
     const ceiling = need.mayAddData
       ? dataCeiling?.ceilingFor(request.length, need.isOpenEnded)
       : undefined;
-    if (!hasLevel5Opcode(command)) {
-      const startsLevel5 = changesAtLevel5(command) && !store.hasLimits();
-      if (!need.isOpenEnded && ceiling === undefined && !startsLevel5) return undefined;
-      if (!store.hasLimits() && !supports(lowestFeatureLevel(), 'boundedEntries')) return undefined;
-    }
+    if (!need.isOpenEnded && ceiling === undefined && !hasLevel5Opcode(command)) return undefined;
     const limits = { ...defaultEntryLimits, ...this.#options.limits?.() };
     if (need.isOpenEnded) limits.level6 = this.#level6Limits(need, limits, ceiling !== undefined);
     if (need.hasPassedVote === true) {

@@ -6,10 +6,10 @@ import { decodeHealth, encodeHealthQuery } from '../../platform/redis/protocol/g
 import { slotCodec } from '../../platform/redis/protocol/slotCodec.js';
 import { workMeter } from '../../platform/redis/protocol/workMeter.js';
 import { groupNumber } from '../../platform/sharding/admin/groupName.js';
-import { rangeContaining, type Shards } from '../../platform/sharding/shardable/shardRanges.js';
+import { rangeContaining } from '../../platform/sharding/shardable/shardRanges.js';
 import type { ProbeDestination } from '../../platform/sharding/shards/moves/destinations.js';
 import { sharded } from '../../platform/sharding/shards/sharded.js';
-import { isClientWrite, requestKindOf } from '../store/commands/commandTraits.js';
+import { isClientWrite } from '../store/commands/commandTraits.js';
 import { describeStoreCommand } from '../store/describeCommand.js';
 import { defaultEntryLimits, type EntryLimits } from '../store/entryLimits.js';
 import { encodeScriptLimit, inheritedFlag } from '../store/groupState/groupSettings.js';
@@ -47,7 +47,6 @@ export function kvService(tuning: StoreTuning = {}): GroupService {
     backup: { service: 'kv' },
     codec: kvAdminCodec,
     stampOpcode: reservedOpcodes.identityStamp,
-    kindOf: requestKindOf,
     encodeValue: (value) => bytesCodec.encode(value),
     needsSession,
     frontEnd: kvFrontEnd,
@@ -76,7 +75,6 @@ function createStore(host: GroupStoreHost, shared: Shared): GroupStore {
     ],
     limiter: new EntryLimiter({
       store,
-      lowestFeatureLevel: () => server().lowestFeatureLevel(),
       limits: () => shared.tuning.entryLimits,
       dataCeiling: new DataCeiling({
         freeBytes: () => memory.leastFreeBytes,
@@ -149,21 +147,11 @@ function shardedStore(
 ) {
   const isFirst = groupNumber(group) === 1;
   const queryHealth: ProbeDestination = (destination, done) =>
-    neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
-      if (outcome.type !== 'done') return done(undefined);
-      const health = decodeHealth(outcome.value);
-      // Refuse a move that the destination cannot finish: it would leave the slots unavailable.
-      const tooOldFor = (data: string) =>
-        `${destination} has a server that is too old to store ${data}; upgrade it`;
-      const obstacleFor = (slots: Shards) => {
-        if (health.storesCollections !== true && store.holdsCollections(slots))
-          return tooOldFor('collections');
-        if (health.storesConsumerGroups !== true && store.holdsConsumerGroups(slots))
-          return tooOldFor('consumer groups');
-        return undefined;
-      };
-      done({ ...health, obstacleFor });
-    });
+    neighbours
+      .connectionTo(destination)
+      .query(encodeHealthQuery(group), (outcome) =>
+        done(outcome.type === 'done' ? decodeHealth(outcome.value) : undefined),
+      );
   // A new group inherits the limit on scripts before it gets any slots.
   const probe: ProbeDestination = (destination, done) => {
     const limit = store.settings()?.scriptStepsMax;

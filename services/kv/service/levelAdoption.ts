@@ -1,5 +1,7 @@
-/** Moves a group's store to feature level 6, once every member has announced that level. */
-import { supports } from '../../../actors/capabilities.js';
+/**
+ * Raises the log of a new or old store to the floor. The entry names level 6, since no later level
+ * changes the store. The commands of clients wait until it is applied (`./entryLimiter.ts`).
+ */
 import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { type ProposedEntry, proposal } from '../../../machines/state/entry.js';
@@ -13,14 +15,13 @@ export function levelAdoptionHooks(
   propose: (entry: ProposedEntry, onSettled: () => void) => boolean,
 ): GroupHooks {
   return {
-    lead(leaderContext) {
-      const { clock } = leaderContext;
+    lead({ clock }) {
       let cancel: Cancel | undefined;
       let isProposed = false;
-      // The leader polls, because a member may connect later, or restart with another release.
+      // The leader polls, because its log may refuse the entry, for example while the disk is full.
       const poll = (count: number): void => {
         if (store.settings() !== undefined) return;
-        if (!isProposed && supports(leaderContext.level?.(), 'level6Store'))
+        if (!isProposed)
           isProposed = propose(proposal('level4Command', encodeAdoption()), () => {
             isProposed = false;
           });

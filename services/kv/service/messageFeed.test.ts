@@ -27,7 +27,7 @@ function setUp(featureLevel = 4) {
   const clock = new ManualClock();
   const store = shardableKvStateMachine();
   const server = { lastApplied: 0, isLeader: false, read: () => {} };
-  const limiter = new EntryLimiter({ store, lowestFeatureLevel: () => featureLevel });
+  const limiter = new EntryLimiter({ store });
   const machine = groupStateMachine(
     store as unknown as GroupStateMachine,
     [messageFeedHooks({ store, clock, server: () => server })],
@@ -37,7 +37,7 @@ function setUp(featureLevel = 4) {
   const execute = (command: Uint8Array, done: OnOutcome) =>
     clock.defer(() => {
       const index = ++server.lastApplied;
-      const limited = limiter.withLimits(command);
+      const limited = featureLevel < 5 ? undefined : limiter.withLimits(command);
       const entry = { index, term: 1, at: clock.wallMs(), random: () => 0 };
       const value = machine.apply(limited ?? command, { ...entry, featureLevel: limited ? 5 : 4 });
       done({ type: 'done', index, value });

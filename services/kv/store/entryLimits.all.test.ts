@@ -178,7 +178,7 @@ describe('SETRANGE', () => {
 
   it.each([4, 5])('copies a string once for a script, at feature level %i', (level) => {
     const store = new LimitedStore();
-    store.lowestFeatureLevel = level;
+    store.featureLevel = level;
     store.run('SETRANGE page 1000000 x');
     const earlier = store.reply('GET page');
     expect(store.run(patches)).toBeNull();
@@ -205,16 +205,12 @@ describe('SETRANGE', () => {
 describe('limits', () => {
   const exhaust = script('table.insert({}, -2^31, 1)');
 
-  it('start when all servers support them, and then stay, also after a restore', () => {
+  it('roll a transaction back, whereas an old entry keeps its earlier writes', () => {
     const store = new LimitedStore();
-    store.lowestFeatureLevel = 4;
+    store.featureLevel = 4;
     expect(exec(store, 'INCR n', exhaust)).toEqual([1, expect.stringContaining('limit of steps')]);
-    store.lowestFeatureLevel = 5;
+    store.featureLevel = 5;
     expect(exec(store, 'INCR n', exhaust)).toMatch(/^-EXECABORT /u);
-    const restored = new LimitedStore();
-    restored.group.restore([store.state]);
-    restored.lowestFeatureLevel = 0;
-    expect(exec(restored, 'INCR n', exhaust)).toMatch(/^-EXECABORT /u);
   });
 
   it('leave equal states after a logged read, whether or not a server defers it', () => {
@@ -238,10 +234,10 @@ describe('limits', () => {
 
   it.each([4, 5])('cannot be chosen by a client, at feature level %i', (level) => {
     const store = new LimitedStore();
-    store.lowestFeatureLevel = level;
+    store.featureLevel = level;
     const command = store.encode('SET k v') as Uint8Array;
     const request = encodeLimited({ limits: defaultEntryLimits, command });
-    const bytes = store.group.withLimits!(request) ?? request;
+    const bytes = level === 5 ? store.group.withLimits!(request)! : request;
     const entry = { index: 1, term: 1, at: 0, featureLevel: level === 5 ? 5 : 2, random: () => 0 };
     expect(latin1(store.group.apply(bytes, entry))).toContain('no operation 124');
   });

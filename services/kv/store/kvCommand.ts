@@ -25,7 +25,7 @@ export const operation = {
   clearSlots: 17, //       slot ranges: first, last, first, last, ...
   batch: 18, //            commands that share one log entry
   trackCreations: 19, //   no fields; needs feature level 4
-  requireLevel5: 23, //    no fields; does nothing, but needs feature level 5
+  requireLevel5: 23, //    no fields; does nothing; earlier releases have logged it
   get: 128, //             key
   length: 129, //          key
   exists: 130, //          keys

@@ -41,19 +41,14 @@
 
 import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
-import { capabilities, supports } from '../../../actors/capabilities.js';
+import { capabilities, floorLevel, supports } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { slotCount } from '../../platform/redis/protocol/keySlot.js';
 import type { Reply } from '../../platform/redis/protocol/reply.js';
 import type { Shardable } from '../../platform/sharding/shardable/shardable.js';
 import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import { versionsPerGroup } from './commands/command.js';
-import {
-  featureLevelTests,
-  hasLevel5Opcode,
-  mayExceedLimits,
-  onlyReads,
-} from './commands/commandTraits.js';
+import { hasLevel5Opcode, mayExceedLimits, onlyReads } from './commands/commandTraits.js';
 import { type LimitedPart, type ScriptProgress, startQuery } from './commands/execution.js';
 import type { StoreEvent } from './commands/storeEvent.js';
 import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
@@ -66,13 +61,7 @@ import { PreparedKeyspace } from './preparedKeyspace.js';
 import { slotOfHash } from './slotRanges.js';
 import { measureSlots } from './slotSizes.js';
 import { encodeRedirect, slotsOf } from './slots.js';
-import {
-  exportSlots,
-  fitSlots,
-  holdsCollections,
-  holdsConsumerGroups,
-  mayHoldExpiringKeys,
-} from './slotTransfer.js';
+import { exportSlots, fitSlots, mayHoldExpiringKeys } from './slotTransfer.js';
 import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
@@ -84,7 +73,7 @@ export interface KvStateMachine
   extends Required<
     Pick<
       StateMachine<Uint8Array, Reply, Uint8Array, Reply>,
-      'apply' | 'query' | 'isNewer' | 'tick' | 'dueMs' | 'snapshot' | 'restore' | 'beginRestore'
+      'apply' | 'query' | 'tick' | 'dueMs' | 'snapshot' | 'restore' | 'beginRestore'
     >
   > {
   /** The number of keys, and the number of keys with an expiry. */
@@ -94,10 +83,6 @@ export interface KvStateMachine
   /** Whether a query is a WATCH of a missing key, while the store does not track key creations. */
   needsCreationTracking(query: Uint8Array): boolean;
   recordsCreations(): boolean;
-  /** @internal Whether these slots hold collections, which release 0.2.0 cannot store. */
-  holdsCollections(slots: Shards): boolean;
-  /** @internal Whether these slots hold consumer groups, which release 0.3.0 cannot store. */
-  holdsConsumerGroups(slots: Shards): boolean;
   /** @internal The index of the log entry that last wrote a key, or 0 if the key is missing. */
   lastWriteIndexOf(key: Uint8Array): number;
   /** @internal Sets the listener for the events of applied commands, such as PUBLISH. */
@@ -169,7 +154,8 @@ export function shardableKvStateMachine(
     stateReports: {
       loggedFeatureLevel(commonLevel) {
         const { hasLevel6, groupState } = keyspace.latest;
-        if (hasLevel6) return Math.max(capabilities.level6Store, commonLevel);
+        // No later level changes the entries of the store.
+        if (hasLevel6) return Math.max(floorLevel, commonLevel);
         return groupState.hasLimits ? capabilities.boundedEntries : 0;
       },
     },
@@ -223,7 +209,6 @@ function createStateMachine(
       const replyOrSteps = startQuery(keyspace.visible, query, servesAllSlots());
       return replyOrSteps instanceof Uint8Array ? replyOrSteps : finishSteps(replyOrSteps);
     },
-    ...featureLevelTests,
     whenEmitted: (listener) => void (keyspace.onEvent = listener),
     tick: (timeMs) => keyspace.advance(Math.floor(timeMs)),
     dueMs: () => keyspace.visible.dueMs,
@@ -236,8 +221,6 @@ function createStateMachine(
     beginRestore,
     counts: () => ({ keys: keyspace.visible.size, expires: keyspace.visible.expiringCount }),
     heldBytes: () => keyspace.latest.heldBytes,
-    holdsCollections: (slots) => holdsCollections(keyspace.visible, slots),
-    holdsConsumerGroups: (slots) => holdsConsumerGroups(keyspace.visible, slots),
     lastWriteIndexOf(bytes) {
       const item = keyspace.visible.get({ bytes, start: 0, end: bytes.length });
       return item === undefined ? 0 : item.version - versionBase;

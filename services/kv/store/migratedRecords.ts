@@ -152,16 +152,6 @@ export function shiftExpiries(chunk: Uint8Array, offsetMs: number): Uint8Array {
   return shifted.subarray(0, length);
 }
 
-/** Whether a chunk has a record of a collection, which needs feature level 4. */
-export function hasCollections(chunk: Uint8Array): boolean {
-  for (let offset = 0; offset < chunk.length; offset = fieldEnd(chunk, offset)) {
-    const keyEnd = fieldEnd(chunk, varintEnd(chunk, offset));
-    const valueOffset = varintEnd(chunk, varintEnd(chunk, keyEnd));
-    if (chunk[varintEnd(chunk, valueOffset)] !== valueType.string) return true;
-  }
-  return false;
-}
-
 /** Whether a chunk has the end of a stream with consumer groups, which need feature level 5. */
 export function hasConsumerGroups(chunk: Uint8Array): boolean {
   for (let offset = 0; offset < chunk.length; offset = fieldEnd(chunk, offset)) {

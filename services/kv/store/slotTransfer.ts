@@ -10,13 +10,11 @@ import {
 import type { ShardPiece } from '../../platform/sharding/shardable/shardable.js';
 import type { Shards } from '../../platform/sharding/shardable/shardRanges.js';
 import { compareBytes } from './byteSpan.js';
-import { sequenceOf } from './collections/collection.js';
 import { Fragment } from './collections/fragments.js';
-import { Stream } from './collections/stream.js';
 import type { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
 import { hasConsumerGroups, MigratedRecords } from './migratedRecords.js';
-import { type ByteSpan, type StoredValue, valueType } from './record.js';
+import { type ByteSpan } from './record.js';
 import { hashRangeOf, slotOfHash } from './slotRanges.js';
 import { structureLimits } from './structureLimits.js';
 
@@ -130,19 +128,6 @@ export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): n
   return Math.max(slots.first, slotOfHash(Math.min(firstExcludedHash ?? end, end)) - 1);
 }
 
-/** Whether any key in these slots holds a value other than a string. */
-export function holdsCollections(keyspace: Keyspace, slots: Shards): boolean {
-  return holdsValue(keyspace, slots, (item) => !item.isString);
-}
-
-export function holdsConsumerGroups(keyspace: Keyspace, slots: Shards): boolean {
-  return holdsValue(
-    keyspace,
-    slots,
-    (item) => item.type === valueType.stream && new Stream(sequenceOf(item)).groupCount > 0,
-  );
-}
-
 /** Whether the slots share a leaf with a key that has an expiry. It reads no record. */
 export function mayHoldExpiringKeys(keyspace: Keyspace, slots: Shards): boolean {
   if (keyspace.expiringCount === 0) return false;
@@ -155,25 +140,12 @@ export function mayHoldExpiringKeys(keyspace: Keyspace, slots: Shards): boolean 
   return isFound === true;
 }
 
-function holdsValue(
-  keyspace: Keyspace,
-  slots: Shards,
-  test: (item: StoredValue) => boolean,
-): boolean {
-  const { begin, end } = hashRangeOf(slots);
-  const stopHash = keyspace.visitRecords(
-    begin,
-    (leaf, index, hash) => hash < end && !test(leaf.item(index)),
-  );
-  return stopHash !== undefined && stopHash < end;
-}
-
 /**
  * Stores the records of a chunk from `exportSlots`, and sets the version of each key to `version`.
  */
 export function importSlots(keyspace: Keyspace, chunk: Uint8Array, version: number): void {
   keyspace.putRecords(new MigratedRecords(chunk, version));
-  // Release 0.3.0 would misread consumer groups. It refuses a snapshot that has this flag.
+  // In an old log, consumer groups bring the rules of feature level 5 with them.
   if (!keyspace.groupState.hasLimits && hasConsumerGroups(chunk))
     keyspace.groupState = { ...keyspace.groupState, hasLimits: true };
 }

@@ -33,7 +33,8 @@ export interface Cost {
 export class LimitedStore extends TestStore {
   readonly group: GroupStateMachine;
   limits: Partial<EntryLimits> = {};
-  lowestFeatureLevel: number = capabilities.boundedEntries;
+  /** Below level 5, the store writes the entries of release 0.3.0, which have no limits. */
+  featureLevel: number = capabilities.boundedEntries;
   /** If unset, the slicing hooks are never called. */
   usesSlicing = true;
   /** Called at each pause of an entry or query. */
@@ -46,7 +47,6 @@ export class LimitedStore extends TestStore {
     const options = { group: 'a', isFirst: true, neighbours, codec: slotCodec };
     const limiter = new EntryLimiter({
       store: this.machine,
-      lowestFeatureLevel: () => this.lowestFeatureLevel,
       limits: () => this.limits,
     });
     this.group = groupStateMachine(sharded(this.machine, options), [], undefined, limiter);
@@ -96,7 +96,8 @@ export class LimitedStore extends TestStore {
 
   *#execute(command: Uint8Array): Steps<Reply> {
     const { group } = this;
-    const limited = group.withLimits!(command);
+    const limited =
+      this.featureLevel < capabilities.boundedEntries ? undefined : group.withLimits!(command);
     const bytes = limited ?? command;
     const featureLevel = limited ? capabilities.boundedEntries : capabilities.level4Commands;
     const entry = { index: ++this.index, term: 1, at: this.nowMs, featureLevel, random: () => 0 };

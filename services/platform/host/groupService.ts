@@ -4,7 +4,6 @@
  * (`../../kv/service/kvService.ts`) and the actors (`../../replicated/server/machineService.ts`).
  */
 
-import type { commandKindOf } from '../../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ProposedEntry, ServerId } from '../../../machines/state/entry.js';
@@ -31,8 +30,6 @@ export interface GroupService {
   readonly frontEnd: ServiceFrontEnd;
   /** Whether a command to a group of other processes needs a session. Default: none does. */
   readonly needsSession?: (command: Uint8Array) => boolean;
-  /** Returns the kind of request that a command needs. */
-  readonly kindOf: (command: Uint8Array) => ReturnType<typeof commandKindOf>;
   /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   createStore(host: GroupStoreHost): GroupStore;

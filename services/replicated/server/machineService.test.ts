@@ -69,7 +69,7 @@ it('a command that is not JSON is no control command', () => {
 
 describe('a planned move', () => {
   const done = (value: Uint8Array) => ({ type: 'done', value });
-  const [down, healthy] = [{ type: 'notDone' }, done(encodeHealth({ storesPackedIds: true }))];
+  const [down, healthy] = [{ type: 'notDone' }, done(encodeHealth({}))];
 
   it.each([
     ['is healthy', undefined, healthy, true],
@@ -77,11 +77,11 @@ describe('a planned move', () => {
     ['replies with an error', done(errorReply('ERR')), healthy, false],
     ['hosts keys', done(Uint8Array.of(0)), healthy, false],
     ['does not respond to the probe', undefined, down, false],
-    ['cannot store the ids of events', undefined, done(encodeHealth({})), false],
+    ['has a lower level', undefined, done(encodeHealth({ featureLevel: 9 })), false],
   ])('begins or keeps trying, if its destination %s', async (_, failure, health, begins) => {
     const { codec, instances, store, peer, apply } = start();
     const [clock, propose] = [new ManualClock(), vi.fn()];
-    instances.prerequisiteOf = () => ({ level: 7 }) as never;
+    instances.prerequisiteOf = () => ({ level: 10 }) as never;
     apply(
       codec.order({
         order: 'plan',

@@ -7,7 +7,7 @@
 import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
 import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { capabilities, ownFeatureLevel } from '../../../actors/capabilities.js';
+import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { adminFrontEnd } from '../../platform/host/adminFrontEnd.js';
@@ -90,7 +90,6 @@ export function machineService(createInstances: (serverId: ServerId) => Instance
       'this server hosts machines, not keys; this port serves only administration',
     ),
     // The leader raises the kind if the state machine requires it.
-    kindOf: () => 'command',
     encodeValue: (value) => codec.encode(value),
     createStore: (host) => createStore(createInstances(host.serverId), host),
   };
@@ -165,9 +164,8 @@ function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDest
   return (destination, done) =>
     host.neighbours.connectionTo(destination).query(encodeHealthQuery(host.group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
-      const { room, service, storesPackedIds, featureLevel } = decodeHealth(outcome.value);
-      const olderLevel = storesPackedIds ? capabilities.packedIds : capabilities.basics;
-      const level = featureLevel === 0 ? ownFeatureLevel : (featureLevel ?? olderLevel);
+      const { room, service, featureLevel = 0 } = decodeHealth(outcome.value);
+      const level = featureLevel === 0 ? ownFeatureLevel : featureLevel;
       const obstacleFor = (shards: Shards): string | undefined => {
         const theirs = service as ChartsInUse | undefined;
         const needed =

@@ -6,18 +6,12 @@ import { expect, it, onTestFinished } from 'vitest';
 import { type AnyActorLogic, setup } from 'xstate';
 import { freeBasePort } from '../../../cli/freePorts.js';
 import { eventually } from '../../../testSupport/eventually.js';
-import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';
 import { connect } from './client/nodeConnect.js';
 import { startWorker } from './client/nodeWorker.js';
 import { serveMachines } from './nodeServeMachines.js';
-import {
-  localServer,
-  patient,
-  stoppedLater,
-  temporaryFolder,
-} from './testSupport/localServer.fixture.js';
+import { patient, stoppedLater, temporaryFolder } from './testSupport/localServer.fixture.js';
 
 const rate = { limit: 10, periodMs: 1_000 };
 
@@ -71,21 +65,4 @@ it('300 jobs succeed with at most 330 calls, on the leader and then on a worker'
     expect((await machines.count(client)).byState).toEqual({ sent: 300 }),
   );
   expect(provider.callCount).toBeLessThanOrEqual(330);
-});
-
-it('below feature level 9, an activity with a rate waits for the upgrade', async () => {
-  const machines = machinesWith(activity(async () => {}, { rate }));
-  const { server, options } = await localServer(machines, { holdLevel: 8 });
-  const name = { machine: 'mail', key: 'a' };
-  await machines.actor(server, 'mail', 'a').start(patient);
-  expect(await actorAdmin(server).describe(name)).toMatchObject({
-    activities: [{ waitsFor: 'upgrade', attempt: 0 }],
-  });
-  await server.stop();
-  const upgraded = stoppedLater(
-    await serveMachines(machines, { ...options, holdLevel: undefined }),
-  );
-  await eventually(async () =>
-    expect((await actorAdmin(upgraded).describe(name))!.value).toBe('sent'),
-  );
 });

@@ -52,7 +52,6 @@ export function* unexplainedCallDelays(
       ...causes.disturbances(group),
       ...ofCaller,
       ...slowSteps,
-      ...causes.slowSeals(group),
       ...causes.backlogs(call, history, group),
     ];
     const healthyMs = uncoveredMs(call, prolonged(obstacles, retryMs));

@@ -207,14 +207,6 @@ describe('an expired session', () => {
 });
 
 describe('a timeout in a session', () => {
-  const move = (featureLevel: number) =>
-    incident('shards', 4_900, 4_900, { moving: [{ first: 1, last: 1, to: 'b' }], featureLevel });
-  const level = (featureLevel: number) => incident('shards', 0, 0, { moving: [], featureLevel });
-  const earlyFailover = [
-    leader(0, 2, 0, 500),
-    incident('down', 500, 600, { server: 0 }),
-    leader(1, 3, 800),
-  ];
   checkRows(
     'Delays Have Causes',
     [call(6_500, 'timeout')],
@@ -225,12 +217,6 @@ describe('a timeout in a session', () => {
       ['a short failover', false, failover],
       ['a backlog', true, [...steady, incident('backlog', 4_900, 6_400)]],
       ['an earlier backlog', false, [...steady, incident('backlog', 3_000, 4_000)]],
-      ['a move at level 5', true, [...steady, move(5)]],
-      ['a move at level 6', false, [...steady, move(6)]],
-      ['a new leader at level 5', true, [...failover, level(5)]],
-      ['a new leader at level 6', false, [...failover, level(6)]],
-      ['new voters at level 5', false, [leader(0, 2, 0, 5_000), leader(0, 2, 5_000), level(5)]],
-      ['an old leader at level 5', false, [...earlyFailover, level(5)]],
     ],
     { clients: { requestsInFlightMax: 1 } },
   );

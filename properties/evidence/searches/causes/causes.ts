@@ -35,8 +35,6 @@ const effects = Object.keys(kindsByEffect) as Effect[];
 
 /** News passes from one server through its leader to all others within this time, in ms. */
 const pollingMs = 2_500;
-/** A new leader of replicated machines expects slow steps for this long, in ms. */
-const newLeaderMs = 3_000;
 
 /** Returns how long the effect of a fault can outlast the fault, in ms. */
 function aftermathMsOf(fault: Fault): number {
@@ -216,25 +214,6 @@ export class Causes {
     return this.#whileStatus(group, ({ moving }) =>
       moving.some(({ first, last }) => shard === undefined || (first <= shard && shard <= last)),
     );
-  }
-
-  /**
-   * Returns when seals of feature level 5 may delay requests. There, a leader that is new or has
-   * stalled pauses before each seal, and a request for a shard that is moving or has moved away
-   * needs a seal of its own.
-   */
-  slowSeals(group: string): Period[] {
-    // The search with editions stalls each server's processor every few steps.
-    const hasStalls = 'editions' in this.setup;
-    const slowPeriods = this.#whileStatus(
-      group,
-      ({ moving, featureLevel }) => featureLevel === 5 && (hasStalls || moving.length > 0),
-    );
-    const atLevel5 = this.#whileStatus(group, ({ featureLevel }) => featureLevel === 5);
-    const newLeaders = this.all('leadership', group)
-      .filter(({ term }, n, leaderships) => n > 0 && term > leaderships[n - 1]!.term)
-      .map(({ fromMs }) => ({ fromMs, untilMs: fromMs + newLeaderMs }));
-    return [...slowPeriods, ...newLeaders.filter((period) => within(period, atLevel5).length > 0)];
   }
 
   /** Returns the periods in which a group served nothing, because it reconciled its shards. */

@@ -19,7 +19,7 @@
  */
 
 import * as fc from 'fast-check';
-import { holdLevelMin } from '../../../../actors/capabilities.js';
+import { floorLevel } from '../../../../actors/capabilities.js';
 import type { GroupLoadItem } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';
 import { drawBudgets } from '../../../../testSupport/actorProbes/limitOverrides.js';
@@ -27,7 +27,7 @@ import { Dice } from '../../../../testSupport/runs/dice.js';
 import type { Case } from '../../../search/campaign.js';
 import { ClusterRun, type ClusterSchedule, type Step } from './clusterRun.js';
 import { drawDurationMs, drawWindows, type HostedFault } from './faults.js';
-import { groupNames, type Layout, runMsMax } from './hostCluster.js';
+import { groupNames, type Layout } from './hostCluster.js';
 import {
   type Hardship,
   type WorkloadName,
@@ -64,24 +64,17 @@ function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
   };
 }
 
-/** A level that an operator cannot hold needs peers that are never upgraded. */
-function stayAt(featureLevel: number): Partial<Layout> {
-  return featureLevel < holdLevelMin
-    ? { oldPeers: { featureLevel, untilMs: runMsMax } }
-    : { holdLevel: featureLevel };
-}
-
 function drawCompanions(
   dice: Dice,
   first: WorkloadName,
   layout: Layout,
   hardships: readonly Hardship[],
 ): WorkloadName[] {
-  const { aloneBecause, deploys, levels, firstLevels, usesStore } = workloadTable[first];
+  const { aloneBecause, deploys, earlierLevel, usesStore } = workloadTable[first];
   const needed: readonly Hardship[] = [
     ...hardships,
     ...(deploys ? (['rollback'] as const) : []),
-    ...((levels ?? firstLevels) ? (['oldPeers'] as const) : []),
+    ...(earlierLevel ? (['oldPeers'] as const) : []),
   ];
   const fitting = names.filter((name) => {
     const row = workloadTable[name];
@@ -137,12 +130,12 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
       .map(aimed),
   ];
   const windows = isCalm ? [] : drawWindows(dice, layout, hardships.includes('wrongClocks'));
-  const oldPeers = { featureLevel: dice.between(5, 9), untilMs: dice.between(1_000, 6_000) };
+  const oldPeers = { featureLevel: floorLevel, untilMs: dice.between(1_000, 6_000) };
   return {
     ...layout,
     ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),
-    ...(row.levels && stayAt(dice.pick(row.levels))),
-    ...(row.firstLevels && { oldPeers: { ...oldPeers, featureLevel: dice.pick(row.firstLevels) } }),
+    ...(row.earlierLevel === 'held' && { holdLevel: floorLevel }),
+    ...(row.earlierLevel === 'upgraded' && { oldPeers }),
     ...(hardships.includes('skewedClocks') && {
       clockSkewsMs: dice.subset(3, 3, [-5_000, 0, 300, 5_000, 600_000]),
     }),

@@ -4,9 +4,11 @@
  * with any versions and charts.
  *
  * In half of the runs, every record of a move gets a chunk of its own. In most, each start of a
- * server deploys a random edition of the code. The other runs begin at feature level 5 or 6.
+ * server deploys a random edition of the code. The other runs begin at the previous release's
+ * level.
  */
 
+import { floorLevel } from '../../../../actors/capabilities.js';
 import { boundMembers } from '../../../../services/platform/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../../services/platform/sharding/shardable/shardable.js';
 import {
@@ -169,7 +171,7 @@ function play(testCase: Case<Requests>): Run {
   };
   if (!isOld) return runCase(search, testCase, simulateAimedGroups);
   const oldPeers = {
-    featureLevel: 5 + random.integer(2, 'level'),
+    featureLevel: floorLevel,
     untilMs: random.integer(testCase.schedule.forMs + 1, 'level'),
   };
   const schedule = { ...testCase.schedule, oldPeers };

@@ -7,10 +7,7 @@
 import { type RequestPort, SessionClient } from '../../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport/transport.js';
-import {
-  isClientWrite,
-  requestKindOf,
-} from '../../../../services/kv/store/commands/commandTraits.js';
+import { isClientWrite } from '../../../../services/kv/store/commands/commandTraits.js';
 import { TestStore } from '../../../../services/kv/testSupport/testStore.fixture.js';
 import { RemoteGroup } from '../../../../services/platform/host/connections/remoteGroup.js';
 import { serverRandom } from '../../../../sim/random.js';
@@ -112,7 +109,6 @@ function remoteGroup(port: FailingPort, clock: Clock, below: Below): Submit {
     isOutdated: () => below(40) === 0,
     clock,
     timeoutMs,
-    kindOf: requestKindOf,
     needsSession: below(4) > 0 ? isClientWrite : undefined,
   });
   return (bytes, done) => group.execute(bytes, done);

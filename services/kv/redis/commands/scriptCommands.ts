@@ -130,7 +130,7 @@ const setScriptLimit: CommandHandler = (request, session) => {
   for (const group of groupLogs.names()) {
     const onOutcome = session.guard((outcome: PortOutcome) => {
       if (outcome.type !== 'done') failures.push(`${group}: ${outcome.reason}`);
-      else if (outcome.value[0] !== ok[0]) failures.push(`${group}: it needs feature level 6`);
+      else if (outcome.value[0] !== ok[0]) failures.push(`${group}: it is not ready; try again`);
       pending.delete(group);
       if (pending.size > 0) return;
       resume();

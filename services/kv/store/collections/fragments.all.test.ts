@@ -4,7 +4,6 @@ import { expect, it } from 'vitest';
 import { keyHash } from '../../../platform/redis/protocol/keySlot.js';
 import { TestStore } from '../../testSupport/testStore.fixture.js';
 import { fill, numbers, typeNames } from '../../testSupport/transcript.fixture.js';
-import { hasCollections } from '../migratedRecords.js';
 
 const allSlots = { first: 0, last: 16_383 };
 const snapshotOf = ({ machine }: TestStore): Buffer => Buffer.concat([...machine.snapshot()]);
@@ -68,7 +67,6 @@ it('moves collections in bounded chunks, which are marked as newer', () => {
   const target = new TestStore();
   const chunks = move(large, target);
   expect(chunks.filter(({ length }) => length > 34 * 1024)).toEqual([]);
-  expect(chunks.every(hasCollections)).toBe(true);
   expect(contentOf(target) === contentOf(large)).toBe(true);
   const sentBytes = chunks.reduce((sum, { length }) => sum + length, 0);
   expect(large.machine.bytesOf!(allSlots) / sentBytes).toBeCloseTo(1, 1);

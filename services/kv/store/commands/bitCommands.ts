@@ -1,6 +1,5 @@
 /** The commands on the bits of strings. Bit 0 is the highest bit of the first byte. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import { stringTooLong, syntaxError } from '../../../platform/redis/protocol/errors.js';
 import { parseInteger } from '../../../platform/redis/protocol/integer.js';
 import { errorReply, integer, type Reply } from '../../../platform/redis/protocol/reply.js';
@@ -240,8 +239,7 @@ const bytesPerWork = 200;
 
 const scanWork: Work = (args, keyspace) => lengthOf(keyspace.get(args.span(1))) / bytesPerWork;
 
-const level = capabilities.level5Commands;
-const defaults = { level, flags: 'readonly', keys: oneKey, reply: 'short' } as const;
+const defaults = { isOfLevel5: true, flags: 'readonly', keys: oneKey, reply: 'short' } as const;
 
 export const bitCommands: readonly StoreCommand[] = defineCommands('bitmap', [
   {

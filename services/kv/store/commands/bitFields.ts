@@ -1,6 +1,5 @@
 /** BITFIELD and BITFIELD_RO, which treat ranges of a string's bits as integers. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import { notAnInteger, syntaxError } from '../../../platform/redis/protocol/errors.js';
 import { errorReply, integer, nil, type Reply } from '../../../platform/redis/protocol/reply.js';
 import { charge, isPauseDue } from '../../../platform/redis/protocol/workMeter.js';
@@ -141,7 +140,7 @@ function* runFields(args: Arguments, context: CommandContext, mayWrite: boolean)
 const fieldsWork: Work = (args, keyspace) => valueCopyWork(args, keyspace) + 4 * args.count;
 
 const defaults = {
-  level: capabilities.level5Commands,
+  isOfLevel5: true,
   arity: -2,
   keys: oneKey,
   reply: 'long',

@@ -7,7 +7,6 @@
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import {
   type CommandReader,
   commandFromFields,
@@ -148,8 +147,8 @@ export const valueCopyWork: Work = () => 256;
 export interface Operation {
   /** The first byte of the encoded command. Opcodes from 128 on are read-only. */
   readonly opcode: number;
-  /** The feature level that every server of a group needs before its log may hold the opcode. */
-  readonly level: number;
+  /** Set if feature level 5 has added the opcode, which is unknown in earlier entries. */
+  readonly isOfLevel5?: boolean | undefined;
   /** Which of the command's fields are keys. A command without keys gives its slots instead. */
   readonly keys: Keys | SlotScope;
   /** Whether the reply can contain stored data of any length. May depend on the command's flags. */
@@ -163,11 +162,6 @@ export interface Operation {
   readonly acrossGroups?: 'sum' | 'list' | Reply;
   /** Set if the arguments are logged unparsed. Extra fields may follow them; see `callerFlag`. */
   readonly hasRawArguments?: true;
-  /**
-   * Whether feature level 5 changes the result for these arguments. Such a command gets limits if
-   * the group has that level, and so turns `CommandContext.hasLevel5` on.
-   */
-  readonly changesAtLevel5?: ((args: Arguments) => boolean) | undefined;
   readonly run: Run;
 }
 
@@ -190,9 +184,7 @@ export interface StoreCommand extends EncodedCommand {
 
 export interface CommandDefinition
   extends CommandDescription,
-    Pick<Operation, 'opcode' | 'work' | 'changesAtLevel5'> {
-  /** The feature level that added the command. Default: 4. */
-  readonly level?: number;
+    Pick<Operation, 'opcode' | 'work' | 'isOfLevel5'> {
   /** The arity below feature level 5, if it differs. */
   readonly level4Arity?: number;
   readonly reply: 'short' | 'long';
@@ -214,19 +206,18 @@ export const callerFlag = { seed: 1, aclRules: 2, memoryFull: 4, wantsExpiry: 8 
 
 /** Defines a command whose arguments are logged raw and parsed by the store. */
 export function defineCommand(definition: CommandDefinition): StoreCommand {
-  const { name, opcode, keys, reply, work, run, changesAtLevel5, level4Arity } = definition;
+  const { name, opcode, keys, reply, work, run, isOfLevel5, level4Arity } = definition;
   const { isRandom, readsClock, runsCommands } = definition;
   const info = describeCommand(definition);
   if (!runsInStore(info) || info.flags.includes('readonly') !== opcode >= firstQueryOpcode)
     throw new Error(`The flags of '${name}' do not match its opcode ${opcode}.`);
   const operation: Operation = {
     opcode,
-    level: definition.level ?? capabilities.level4Commands,
+    isOfLevel5,
     keys,
     reply,
     work,
     hasRawArguments: true,
-    changesAtLevel5,
     run({ bytes }, context) {
       const args = rawArguments(bytes);
       return hasArityIn(context, definition, args.count) ? run(args, context) : wrongArity(name);
@@ -253,8 +244,8 @@ export function hasArityIn(
 }
 
 /** Whether an operation exists by the rules of the running entry's feature level. */
-export const existsIn = (context: CommandContext, { level }: Operation): boolean =>
-  level < capabilities.level5Commands || context.hasLevel5;
+export const existsIn = (context: CommandContext, { isOfLevel5 }: Operation): boolean =>
+  isOfLevel5 !== true || context.hasLevel5;
 
 /** An encoder that passes the arguments to an operation unchanged. */
 export function passThroughEncoder(opcode: number, flags = 0): Encoder {

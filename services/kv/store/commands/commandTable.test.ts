@@ -1,19 +1,13 @@
 /** What the store and the routing derive from the command table. */
 import { describe, expect, it } from 'vitest';
-import { commandFromFields } from '../../../platform/redis/protocol/commandEncoding.js';
 import { keySlot } from '../../../platform/redis/protocol/keySlot.js';
 import { latin1Bytes } from '../../../platform/redis/protocol/latin1.js';
 import { TransactionEncoder } from '../../../platform/redis/protocol/transactionEncoder.js';
-import {
-  encodeShardOrder,
-  type ShardOrder,
-} from '../../../platform/sharding/shards/controlCommands.js';
 import { TestStore } from '../../testSupport/testStore.fixture.js';
-import { operation } from '../kvCommand.js';
 import { decodeRedirect, slotsOf } from '../slots.js';
 import { constantWork, defineCommand, oneKey, zeroReply } from './command.js';
 import { storeCommandsByName } from './commandTable.js';
-import { mayHaveLongReply, requestKindOf } from './commandTraits.js';
+import { mayHaveLongReply, needsCommonGroup } from './commandTraits.js';
 
 const encode = (line: string | readonly string[]) => new TestStore().encode(line) as Uint8Array;
 
@@ -86,45 +80,10 @@ describe('the command table', () => {
   });
 });
 
-describe('the kind of entry', () => {
-  const [set, hset] = [encode('SET k v'), encode('HSET k f v')];
-
-  it('keeps out the releases that lack a command, also inside a transaction or batch', () => {
-    expect(
-      [set, encode('GET k'), encode('COPY a b'), transactionOf(set)].map(requestKindOf),
-    ).toEqual(['command', 'command', 'newerCommand', 'newerCommand']);
-    const batch = commandFromFields(operation.batch, 0, [set, hset]);
-    for (const command of [hset, transactionOf(set, hset), batch])
-      expect(requestKindOf(command)).toBe('level4Command');
-  });
-
-  it('is of level 5 for the commands of that level', () => {
-    const xack = encode('XACK k g 1');
-    const batch = commandFromFields(operation.batch, 0, [set, encode('GETBIT k 1')]);
-    for (const command of [xack, transactionOf(hset, xack), batch])
-      expect(requestKindOf(command)).toBe('level5Command');
-  });
-
-  it('does not let an unknown opcode of a client stop the servers', () => {
-    const unknown = Uint8Array.of(31, 0);
-    for (const command of [unknown, transactionOf(hset, unknown)])
-      expect(requestKindOf(command)).toBe('newerCommand');
-  });
-
-  it('keeps a moving collection or consumer group from a server that lacks it', () => {
-    const store = new TestStore();
-    const kindOfMove = () => {
-      const { piece } = store.machine.give({ first: 0, last: 16_383 }, undefined, 1_000);
-      return requestKindOf(encodeShardOrder({ order: 'stage', bytes: piece } as ShardOrder));
-    };
-    store.run('SET a 1');
-    expect(kindOfMove()).toBe('newerCommand');
-    store.run('SADD b 1');
-    store.run('XADD c 1 f v');
-    expect(kindOfMove()).toBe('level4Command');
-    store.run('XGROUP CREATE c g 0');
-    expect(kindOfMove()).toBe('level5Command');
-  });
+it('sends PUBLISH and scripts to one group, also inside a transaction', () => {
+  const [publish, script] = [encode('PUBLISH c m'), encode('EVAL return 0')];
+  const commands = [publish, script, transactionOf(publish), transactionOf(), Uint8Array.of(31, 0)];
+  expect(commands.map(needsCommonGroup)).toEqual([true, true, true, false, false]);
 });
 
 it('answers WRONGTYPE to string commands on another type, and changes nothing', () => {

@@ -1,19 +1,14 @@
 /** Looks up the properties of an encoded command that pipelining, routing and the log depend on. */
 
-import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import { crc32 } from '../../../../actors/wire/crc32.js';
 import {
   CommandReader,
   commandHeaderBytes,
   firstQueryOpcode,
-  reservedOpcodes,
 } from '../../../platform/redis/protocol/commandEncoding.js';
 import { MalformedDataError } from '../../../platform/redis/protocol/fields.js';
-import { decodeShardOrder } from '../../../platform/sharding/shards/controlCommands.js';
 import type { Keyspace } from '../keyspace.js';
 import { isContainer, operation } from '../kvCommand.js';
-import { hasCollections, hasConsumerGroups } from '../migratedRecords.js';
 import { Arguments } from './arguments.js';
 import {
   constantWork,
@@ -25,6 +20,7 @@ import {
 } from './command.js';
 import { operationsByOpcode, storeCommands } from './commandTable.js';
 import { countArguments } from './encodedFields.js';
+import { pubSubOpcode } from './pubSubCommands.js';
 import { scriptWork } from './scriptCommands.js';
 
 /** Calls `read`. Returns `fallback` if the command is malformed; executing it reports the error. */
@@ -89,27 +85,20 @@ export function mayHaveLongReply(command: Uint8Array): boolean {
   return (typeof reply === 'function' ? reply(command[1]!) : reply) === 'long';
 }
 
-const isLevel4Opcode = (opcode: number): boolean =>
-  operationsByOpcode[opcode]?.level === capabilities.level4Commands;
-const isUnknownOpcode = (opcode: number): boolean => operationsByOpcode[opcode] === undefined;
+const isOrderedOpcode = (opcode: number): boolean =>
+  opcode === pubSubOpcode.register || operationsByOpcode[opcode]?.hasRawArguments === true;
 
 /**
- * Whether a command needs feature level 4, because release 0.2.0 would apply it differently. A
- * command that contains an unknown opcode never does. It then gets an error reply, whereas at level
- * 4 it would stop the servers.
+ * Whether a write without keys may publish, subscribe or run a script, so that all processes must
+ * send it to the same group.
  */
-export function needsLevel4(command: Uint8Array): boolean {
+export function needsCommonGroup(command: Uint8Array): boolean {
   const opcode = command[0] ?? 0;
-  if (opcode === reservedOpcodes.shardControl) return movesChunk(command, hasCollections);
-  if (!isContainer(opcode)) return isLevel4Opcode(opcode);
-  return unlessMalformed(
-    false,
-    () => hasNestedOpcode(command, isLevel4Opcode) && !hasNestedOpcode(command, isUnknownOpcode),
-  );
+  if (!isContainer(opcode)) return isOrderedOpcode(opcode);
+  return unlessMalformed(false, () => hasNestedOpcode(command, isOrderedOpcode));
 }
 
-const isLevel5Opcode = (opcode: number): boolean =>
-  operationsByOpcode[opcode]?.level === capabilities.level5Commands;
+const isLevel5Opcode = (opcode: number): boolean => operationsByOpcode[opcode]?.isOfLevel5 === true;
 
 /** Whether a command is, or contains, one that feature level 5 added. */
 export function hasLevel5Opcode(command: Uint8Array): boolean {
@@ -120,47 +109,6 @@ export function hasLevel5Opcode(command: Uint8Array): boolean {
 /** A function of its own, so that a single command allocates no closure. */
 const hasLevel5Part = (container: Uint8Array): boolean =>
   unlessMalformed(false, () => hasNestedOpcode(container, isLevel5Opcode));
-
-/** Whether a command needs feature level 5, because release 0.3.0 lacks it or would misread it. */
-export function needsLevel5(command: Uint8Array): boolean {
-  return command[0] === reservedOpcodes.shardControl
-    ? movesChunk(command, hasConsumerGroups)
-    : hasLevel5Opcode(command);
-}
-
-/** Whether feature level 5 changes a command's result; see `Operation.changesAtLevel5`. */
-export function changesAtLevel5(command: Uint8Array): boolean {
-  const opcode = command[0] ?? 0;
-  const mayChange = isContainer(opcode) ? hasChangingPart(command) : mayChangeAtLevel5(opcode);
-  return mayChange && hasChangingArguments(command);
-}
-
-const mayChangeAtLevel5 = (opcode: number): boolean =>
-  operationsByOpcode[opcode]?.changesAtLevel5 !== undefined;
-
-const hasChangingPart = (container: Uint8Array): boolean =>
-  unlessMalformed(false, () => hasNestedOpcode(container, mayChangeAtLevel5));
-
-function hasChangingArguments(command: Uint8Array): boolean {
-  const changes = (part: Uint8Array): boolean =>
-    operationsByOpcode[part[0] ?? 0]?.changesAtLevel5?.(rawArguments(part)) === true;
-  return unlessMalformed(false, () => {
-    if (!isContainer(command[0])) return changes(command);
-    for (const reader = nestedCommandReader(command); reader.hasMore; )
-      if (changes(reader.field())) return true;
-    return false;
-  });
-}
-
-/** Whether a shard control command carries a chunk of keys for which `test` holds. */
-function movesChunk(control: Uint8Array, test: (chunk: Uint8Array) => boolean): boolean {
-  try {
-    const { bytes } = decodeShardOrder(control) as { readonly bytes?: Uint8Array };
-    return bytes !== undefined && test(bytes);
-  } catch {
-    return false;
-  }
-}
 
 const isOpenEndedByOpcode: readonly boolean[] = operationsByOpcode.map(
   (definition) =>
@@ -254,20 +202,6 @@ const mayHitLimit = (opcode: number): boolean =>
   opcode === operation.get ||
   opcode === operation.append ||
   (operationsByOpcode[opcode]?.reply ?? 'short') !== 'short';
-
-/** Whether a command is a write that a server of 0.1.0 would skip. */
-export function isNewerCommand(command: Uint8Array): boolean {
-  const opcode = command[0] ?? 0;
-  const level = operationsByOpcode[opcode]?.level;
-  return level === undefined ? opcode < firstQueryOpcode : level > capabilities.basics;
-}
-
-/** Returns the kind of request and log entry for a command. Older releases reject newer kinds. */
-export function requestKindOf(command: Uint8Array): ReturnType<typeof commandKindOf> {
-  return commandKindOf(featureLevelTests, command);
-}
-
-export const featureLevelTests = { isNewer: isNewerCommand, needsLevel4, needsLevel5 };
 
 /** The size limit for a query that goes through the log, and is thus written to every disk. */
 export const loggedQueryBytesMax = 4 * 1024;

@@ -43,7 +43,7 @@ export interface ExecutionOptions {
   readonly servesAllSlots: boolean;
   /**
    * Whether an unknown opcode gets an error reply instead of stopping the server. True for queries,
-   * for entries with limits, and for the kinds of log entry that release 0.2.0 can read.
+   * for entries with limits, and for entries of the kinds `command` and `newerCommand`.
    */
   readonly toleratesUnknown: boolean;
   readonly limits?: EntryLimits | undefined;

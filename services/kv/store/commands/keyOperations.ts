@@ -1,7 +1,6 @@
 /** Implements the commands that `keyCommands.ts` encodes, and the version query that WATCH uses. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import type { CommandReader } from '../../../platform/redis/protocol/commandEncoding.js';
 import { noSuchKey } from '../../../platform/redis/protocol/errors.js';
 import {
@@ -126,7 +125,6 @@ const versions: Run = (command, { keyspace }) => {
 export const keyOperations: readonly Operation[] = [
   {
     opcode: operation.remove,
-    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'short',
     work: perArgumentWork,
@@ -135,7 +133,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.expire,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -143,7 +140,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.persist,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -151,7 +147,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.rename,
-    level: capabilities.newerCommands,
     keys: twoKeys,
     reply: 'short',
     work: renameOrCopyWork,
@@ -159,7 +154,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.copy,
-    level: capabilities.newerCommands,
     keys: twoKeys,
     reply: 'short',
     work: (args, keyspace) => valueCopyWork(args, keyspace) + renameOrCopyWork(args, keyspace),
@@ -167,7 +161,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.exists,
-    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'short',
     work: perArgumentWork,
@@ -176,7 +169,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.expiry,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -184,7 +176,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.type,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -192,7 +183,6 @@ export const keyOperations: readonly Operation[] = [
   },
   {
     opcode: operation.versions,
-    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'short',
     work: perArgumentWork,

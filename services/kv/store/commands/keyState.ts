@@ -1,5 +1,4 @@
 /** Queries and watches a key's state, so that a process knows when to wake its blocked clients. */
-import { capabilities } from '../../../../actors/capabilities.js';
 import {
   CommandReader,
   commandFromFields,
@@ -46,7 +45,6 @@ function groupFieldsOf(item: StoredValue | undefined, name: string): readonly nu
 
 export const keyStateOperation: Operation = {
   opcode: keyStateOpcode,
-  level: capabilities.level4Commands,
   keys: oneKey,
   reply: 'short',
   work: constantWork,

@@ -1,7 +1,6 @@
 /** Operations on the whole keyspace or on slot ranges. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import { ArrayBuilder } from '../../../platform/redis/protocol/arrayBuilder.js';
 import { limitError } from '../../../platform/redis/protocol/errors.js';
 import { Glob } from '../../../platform/redis/protocol/globMatch.js';
@@ -220,7 +219,6 @@ const scanWork: Work = (args, keyspace) =>
 export const keyspaceOperations: readonly Operation[] = [
   {
     opcode: operation.clear,
-    level: capabilities.basics,
     keys: allSlotsScope,
     reply: 'short',
     work: oneLeafWork,
@@ -228,7 +226,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.clearSlots,
-    level: capabilities.newerCommands,
     keys: rangeScopeAfter(0),
     reply: 'short',
     work: perLeafWork,
@@ -236,7 +233,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.trackCreations,
-    level: capabilities.level4Commands,
     keys: anyGroupScope,
     reply: 'short',
     work: constantWork,
@@ -244,7 +240,7 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.requireLevel5,
-    level: capabilities.level5Commands,
+    isOfLevel5: true,
     keys: anyGroupScope,
     reply: 'short',
     work: constantWork,
@@ -252,7 +248,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.count,
-    level: capabilities.basics,
     keys: ownedSlotsScope,
     reply: 'short',
     work: constantWork,
@@ -260,7 +255,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.scan,
-    level: capabilities.basics,
     keys: scanScope,
     reply: 'long',
     work: scanWork,
@@ -268,7 +262,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.keys,
-    level: capabilities.basics,
     keys: rangeScopeAfter(1),
     reply: 'long',
     work: perKeyWork,
@@ -276,7 +269,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.randomKey,
-    level: capabilities.basics,
     keys: rangeScopeAfter(1),
     reply: 'long',
     work: perLeafWork,
@@ -284,7 +276,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.countSlots,
-    level: capabilities.basics,
     keys: rangeScopeAfter(0),
     reply: 'short',
     work: perLeafWork,
@@ -292,7 +283,6 @@ export const keyspaceOperations: readonly Operation[] = [
   },
   {
     opcode: operation.slotSizes,
-    level: capabilities.basics,
     keys: anyGroupScope,
     reply: 'short',
     work: perLeafWork,

@@ -1,14 +1,18 @@
-/** Checks that the commands and results of feature level 5 stay off until a group has it. */
+/** Checks that the commands and results of feature level 5 stay off in earlier entries. */
+
 import { describe, expect, it } from 'vitest';
 import { capabilities } from '../../../../actors/capabilities.js';
+import { encodeCommand } from '../../../platform/redis/protocol/commandEncoding.js';
 import { LimitedStore } from '../../testSupport/limitedStore.fixture.js';
 import { plainReply } from '../../testSupport/testStore.fixture.js';
 import { numbers } from '../../testSupport/transcript.fixture.js';
+import { operation } from '../kvCommand.js';
 import { callerFlag } from './command.js';
 
 function storeOfLevel(level: number): LimitedStore {
   const store = new LimitedStore();
-  store.lowestFeatureLevel = level;
+  store.featureLevel = level;
+  if (level >= capabilities.level5Commands) store.submit(encodeCommand(operation.requireLevel5, 0));
   for (const command of ['ZADD z 1.5 a', 'HSET h f v', 'XADD x 1 f v', 'XADD x 2 f w'])
     store.run(command);
   return store;
@@ -84,7 +88,7 @@ describe('a command of level 5', () => {
     expect(store.run(inScript(line))).toMatch(/Unknown Redis command/u);
   });
 
-  it('keeps release 0.3.0 from the snapshots of a group to which a consumer group moves', () => {
+  it('brings its rules to a group to which a consumer group moves', () => {
     const [source, destination] = [new LimitedStore(), new LimitedStore()];
     const move = () => {
       const { piece } = source.machine.give({ first: 0, last: 16_383 }, undefined, 2 ** 20);
@@ -94,7 +98,6 @@ describe('a command of level 5', () => {
     for (const n of numbers(50)) source.run(`XADD x ${n + 1} f ${'x'.repeat(1_000)}`);
     expect(move()).toBe(false);
     source.run('XGROUP CREATE x g 0');
-    expect(source.machine.holdsConsumerGroups({ first: 0, last: 16_383 })).toBe(true);
     expect(move()).toBe(true);
   });
 });

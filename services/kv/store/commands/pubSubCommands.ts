@@ -1,7 +1,6 @@
 /** PUBLISH and PUBSUB, and the operation by which a process registers its subscriptions. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import {
   type CommandReader,
   commandFromFields,
@@ -321,7 +320,6 @@ export const pubSubCommands: readonly StoreCommand[] = [
 export const pubSubOperations: readonly Operation[] = [
   {
     opcode: pubSubOpcode.register,
-    level: capabilities.pubSub,
     keys: noKeys,
     reply: 'short',
     work: constantWork,

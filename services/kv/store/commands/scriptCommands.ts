@@ -6,12 +6,11 @@
  * partial run.
  *
  * In an entry with limits, a script pauses regularly, and it shares one budget with the commands
- * that it calls. In an entry without limits, it runs at once and by the counts of release 0.3.0.
+ * that it calls. Old entries have no limits (`./unlimitedScripts.ts`).
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { sha1Hex } from '../../../../actors/basics/sha1.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import {
   isLimitError,
   limitError,
@@ -52,6 +51,7 @@ import {
   zeroReply,
 } from './command.js';
 import { readShebang } from './shebang.js';
+import { runWithoutLimits } from './unlimitedScripts.js';
 
 export const scriptOpcode = {
   eval: 100,
@@ -79,11 +79,6 @@ const batchStepsMax = 2_000_000;
 /** The fixed cost of running a script, in interpreter steps. */
 const runSteps = 200;
 const storeSteps = 2_000;
-/** The steps charged each time that a command pauses, which it does after about 256 elements. */
-const stepsPerPause = 5_000;
-/** The steps charged for starting the undo log, at a script's first write. */
-const firstWriteSteps = 400;
-const rollBackSteps = 500_000;
 /** A batch starts no further script once its replies exceed this size, so a script's reply fits. */
 const earlierRepliesBytesMax = 1024 * 1024;
 
@@ -173,21 +168,6 @@ function availableSteps({
   return steps;
 }
 
-function callCommand(
-  caller: ScriptCaller,
-  words: readonly string[],
-  chargeScript: (steps: number) => void,
-): Reply {
-  const { hasWritten } = caller;
-  const replyOrSteps = caller.call(words);
-  if (caller.hasWritten !== hasWritten) chargeScript(firstWriteSteps);
-  if (replyOrSteps instanceof Uint8Array) return replyOrSteps;
-  for (let step = replyOrSteps.next(); ; step = replyOrSteps.next()) {
-    if (step.done === true) return step.value;
-    chargeScript(stepsPerPause);
-  }
-}
-
 function evaluate(
   args: Arguments,
   context: CommandContext,
@@ -217,34 +197,10 @@ function evaluate(
   const input = { sha: script.sha, keys, args: words, stepsMax };
   if (context.budget !== undefined)
     return runWithBudget(script, input, caller, context, context.budget);
-  try {
-    return runOrRollBack(script, input, caller, context);
-  } finally {
-    caller.commit();
-  }
-}
-
-function runOrRollBack(
-  script: StoredScript,
-  input: ScriptInput,
-  caller: ScriptCaller,
-  context: CommandContext,
-): Reply {
-  const { reply, steps, isAborted } = loadEngine().runScript(
-    compiledCodeOf(script, context),
-    input,
-    {
-      call: (command, chargeScript) => callCommand(caller, command, chargeScript),
-      isPermitted: (command) => caller.isPermitted(command),
-      random: () => context.random(),
-    },
-  );
-  context.scriptSteps += runSteps + steps;
-  const isTooLong = reply.length > context.replyBytesMax;
-  if (!isAborted && !isTooLong) return reply;
-  caller.rollBack();
-  if (caller.hasWritten) context.scriptSteps += rollBackSteps;
-  return isTooLong ? scriptReplyTooLong : reply;
+  return runWithoutLimits(() => compiledCodeOf(script, context), input, caller, context, {
+    runSteps,
+    replyTooLong: scriptReplyTooLong,
+  });
 }
 
 /** Connects a script that can pause to the store, and to the budget of its log entry. */
@@ -424,7 +380,6 @@ export const scriptCommands: readonly StoreCommand[] = [
 export const scriptOperations: readonly Operation[] = [
   {
     opcode: scriptOpcode.source,
-    level: capabilities.scripts,
     keys: noKeys,
     reply: 'long',
     work: constantWork,

@@ -1,7 +1,6 @@
 /** The operations that `stringCommands.ts` encodes. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import { ArrayBuilder } from '../../../platform/redis/protocol/arrayBuilder.js';
 import type { CommandReader } from '../../../platform/redis/protocol/commandEncoding.js';
 import {
@@ -307,7 +306,6 @@ const getAllWork: Work = (args, keyspace) => valueCopyWork(args, keyspace) + arg
 export const stringOperations: readonly Operation[] = [
   {
     opcode: operation.set,
-    level: capabilities.basics,
     keys: oneKey,
     reply: setReplySize,
     work: constantWork,
@@ -315,7 +313,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.append,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -323,7 +320,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.increment,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -331,7 +327,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.setAll,
-    level: capabilities.basics,
     keys: keysAndValues,
     reply: 'short',
     work: perArgumentWork,
@@ -340,7 +335,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getAndRemove,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'long',
     work: constantWork,
@@ -348,7 +342,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.setAllIfAbsent,
-    level: capabilities.newerCommands,
     keys: keysAndValues,
     reply: 'short',
     work: perArgumentWork,
@@ -357,7 +350,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.incrementDecimal,
-    level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'short',
     work: decimalWork,
@@ -365,7 +357,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.setRange,
-    level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'short',
     work: valueCopyWork,
@@ -373,7 +364,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getAndExpire,
-    level: capabilities.newerCommands,
     keys: oneKey,
     reply: 'long',
     work: constantWork,
@@ -382,7 +372,6 @@ export const stringOperations: readonly Operation[] = [
   // GET counts as short: its reply shares the store's bytes, so it takes no extra memory.
   {
     opcode: operation.get,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -390,7 +379,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.length,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'short',
     work: constantWork,
@@ -398,7 +386,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getAll,
-    level: capabilities.basics,
     keys: allArgumentsKeys,
     reply: 'long',
     work: getAllWork,
@@ -407,7 +394,6 @@ export const stringOperations: readonly Operation[] = [
   },
   {
     opcode: operation.getRange,
-    level: capabilities.basics,
     keys: oneKey,
     reply: 'long',
     work: valueCopyWork,

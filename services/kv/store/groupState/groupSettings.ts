@@ -1,8 +1,8 @@
 /**
  * The replicated settings of a group, which exist from the entry that adopts feature level 6 on.
  *
- * That entry is a `level4Command` whose opcode earlier releases lack, so they stop at it and ask
- * for an upgrade. Before it, the commands here get the error reply that those releases give.
+ * That entry is a `level4Command`, the first command of a new group. In an old log, the commands
+ * here get an error reply before it.
  */
 
 import {

@@ -18,7 +18,7 @@ function connectionsOf(
 ): GroupConnections {
   return new GroupConnections({
     platform: platform as HostPlatform,
-    service: { kindOf: () => 'command', needsSession: () => true, stampOpcode: 123 },
+    service: { needsSession: () => true, stampOpcode: 123 },
     hosted: () => undefined,
     plan,
     obstacle: () => undefined,

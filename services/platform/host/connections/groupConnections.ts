@@ -28,7 +28,7 @@ type HostedServer = GroupClient & {
 
 export interface GroupConnectionsOptions {
   readonly platform: HostPlatform;
-  readonly service: Pick<GroupService, 'kindOf' | 'needsSession' | 'stampOpcode'>;
+  readonly service: Pick<GroupService, 'needsSession' | 'stampOpcode'>;
   /** Returns the hosted group of this name, if its identity matches the plan. */
   readonly hosted: (group: string) => HostedServer | undefined;
   /** Returns the newest plan known to this process. */
@@ -77,7 +77,6 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     if (existing !== undefined) return existing;
     const remote = new RemoteGroup({
       ...this.#routeTo(group),
-      kindOf: service.kindOf,
       needsSession: service.needsSession,
       isGivenUp: () => isGroupLost(plan(), group),
     });
@@ -117,9 +116,9 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
    * caller must close the client.
    */
   openAt(group: string, servers: readonly string[]): RemoteGroup {
-    const { platform, service } = this.#options;
+    const { platform } = this.#options;
     const connect = () => this.connect(group, servers);
-    return new RemoteGroup({ connect, clock: platform.clock, kindOf: service.kindOf });
+    return new RemoteGroup({ connect, clock: platform.clock });
   }
 
   execute(group: string, command: Uint8Array): Promise<Uint8Array> {
@@ -152,7 +151,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
    * group was given up, or has left the cluster and cannot be reached.
    */
   portTo(group: string, onLost: () => void): RequestPort {
-    const { plan, hosted, service, platform } = this.#options;
+    const { plan, hosted, platform } = this.#options;
     const hasLeft = () => hosted(group) === undefined && isGroupDrained(plan(), group);
     return {
       request: (request, done) => {
@@ -163,17 +162,13 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
           onLost();
           return done({ type: 'notDone', reason: `${group} was given up` });
         }
-        const kind = request.kind === 'command' ? service.kindOf(request.bytes) : request.kind;
-        if (kind === 'watch') {
+        if (request.kind === 'watch') {
           // Any other group redirects the watch to the new owner of its shard.
           const name = hasLeft() ? Object.keys(plan().groups)[0]! : group;
-          return (hosted(name)?.requests ?? this.#watchesAt(name)).request(
-            { ...request, kind },
-            done,
-          );
+          return (hosted(name)?.requests ?? this.#watchesAt(name)).request(request, done);
         }
         const target = hosted(group)?.requests ?? this.#remote(group);
-        target.request({ ...request, kind }, (response) => {
+        target.request(request, (response) => {
           // Defer, so that the client first learns which of its requests had no effect.
           if (response.type === 'notDone' && hasLeft()) platform.clock.defer(onLost);
           done(response);

@@ -10,8 +10,6 @@ export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
   peek?(query: Uint8Array): PortSuccess;
   /** Submits the commands batched so far, without waiting for the end of the event-loop tick. */
   flush?(): void;
-  /** The lowest feature level of the group's servers; 0 while any server's level is unknown. */
-  lowestFeatureLevel?(): number;
 }
 
 /** A group that has a server in this process. */

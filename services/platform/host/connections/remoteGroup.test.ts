@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport/transport.js';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { slow } from '../../../../testSupport/sampling.js';
-import { isClientWrite, requestKindOf } from '../../../kv/store/commands/commandTraits.js';
+import { isClientWrite } from '../../../kv/store/commands/commandTraits.js';
 import type { PortOutcome } from '../../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
@@ -42,7 +42,6 @@ function setUp({
     connect,
     clock,
     timeoutMs: 1_000,
-    kindOf: requestKindOf,
     needsSession: usesSession ? isClientWrite : undefined,
     isGivenUp,
   });

@@ -40,8 +40,6 @@ export interface RemoteGroupOptions {
   /** Whether the current connection must be replaced before the next request. */
   readonly isOutdated?: () => boolean;
   readonly clock: Clock;
-  /** Returns the kind of request that a command needs. */
-  readonly kindOf: (command: Uint8Array) => ForwardRequest['kind'];
   /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
   readonly timeoutMs?: number;
   /** Whether `execute` sends a command in a session. Default: never. */
@@ -100,9 +98,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     const needsSession = this.#options.needsSession?.(bytes) === true;
     if (this.#isGroupLost({ needsSession }))
       return done({ type: 'notDone', reason: 'its group was given up' });
-    const { clock, kindOf } = this.#options;
-    const kind = kindOf(bytes);
-    if (!needsSession) return this.#enqueue(kind, bytes, done);
+    const { clock } = this.#options;
+    if (!needsSession) return this.#enqueue('command', bytes, done);
     const nowMs = clock.monotonicMs();
     // An idle connection may be dead, and a lost attempt in an expired session ends as unknown.
     if (nowMs - this.#lastWriteMs > sessionLimits.sessionExpiryMs / 2) this.#session = undefined;
@@ -112,7 +109,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       this.#writes.remove(write, outcome.type === 'done' ? clock.monotonicMs() : undefined);
       done(outcome);
     };
-    this.#enqueue(kind, bytes, onOutcome, true);
+    this.#enqueue('command', bytes, onOutcome, true);
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable = (run: () => void) => run()): void {

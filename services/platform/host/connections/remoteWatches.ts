@@ -3,7 +3,7 @@
  *
  * Liveness is checked for each connection, not for each watch: the server completes one watch in
  * each interval (`actors/transport/watches.ts`), and a silent connection is closed, which fails all
- * its watches. A server of an earlier release times out every watch instead, which works as well.
+ * its watches.
  * The callers retry.
  */
 import type { RequestPort } from '../../../../actors/client/sessionClient.js';

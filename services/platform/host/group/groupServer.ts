@@ -262,10 +262,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */
   execute(bytes: Uint8Array, done: OnOutcome): void {
-    this.#router.request(
-      requestOf(this.#service.kindOf(bytes), bytes, noTimeoutMs),
-      respondTo(done),
-    );
+    this.#router.request(requestOf('command', bytes, noTimeoutMs), respondTo(done));
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable?: Backpressure): void {
@@ -279,10 +276,6 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     );
     if (cancel === undefined) this.#router.request(requestOf('watch', bytes), respondTo(done));
     return cancel;
-  }
-
-  lowestFeatureLevel(): number {
-    return this.actor.lowestFeatureLevel();
   }
 
   flush(): void {

@@ -115,7 +115,7 @@ export function groupStateMachine(
   const readLimited = (bytes: Uint8Array, entry: SlicedEntry) =>
     limiter!.open(bytes, entry, (request) => read(request, entry));
   return {
-    // Time, snapshots and the feature levels of commands concern only the store.
+    // Time and snapshots concern only the store.
     ...store,
     apply: (bytes, entry) => (isLimited(bytes) ? applyLimited : applyRequest)(bytes, entry),
     recovered: (id, entry) => void apply(codec.order({ order: 'recovered', id }), entry),

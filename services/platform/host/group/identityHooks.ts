@@ -3,8 +3,7 @@
  * (`../../sharding/shards/identity/groupIdentity.ts`).
  */
 
-import type { LeaderCleanup, LeaderContext } from '../../../../actors/applying/leaderContext.js';
-import { supports } from '../../../../actors/capabilities.js';
+import type { LeaderCleanup } from '../../../../actors/applying/leaderContext.js';
 import { type ProposedEntry, proposal } from '../../../../machines/state/entry.js';
 import type { Reply } from '../../redis/protocol/reply.js';
 import {
@@ -12,7 +11,7 @@ import {
   type PeerMonitorOptions,
 } from '../../sharding/shards/identity/peerMonitor.js';
 import { planErrors } from '../../sharding/shards/planErrors.js';
-import { needsLevel4 } from '../../sharding/shards/planning/nextConfiguration.js';
+import { needsIdentity } from '../../sharding/shards/planning/nextConfiguration.js';
 import type { ShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { GroupHooks } from './groupStateMachine.js';
 
@@ -24,38 +23,37 @@ export interface IdentityHooksOptions extends Omit<PeerMonitorOptions, 'noun'> {
 
 export class IdentityHooks implements GroupHooks {
   readonly #options: IdentityHooksOptions;
-  #leaderContext: LeaderContext<Uint8Array> | undefined;
+  #isLeading = false;
   #isIdentifying = false;
 
   constructor(options: IdentityHooksOptions) {
     this.#options = options;
   }
 
-  /** Gives the group an id, if this server leads and all servers have feature level 4. */
+  /** Gives the group an id, if this server leads. */
   identify(id: string): void {
-    if (this.#isIdentifying || !supports(this.#leaderContext?.level?.(), 'groupIdentity')) return;
-    const entry = proposal('level4Command', this.#options.codec.order({ order: 'identify', id }));
+    if (this.#isIdentifying || !this.#isLeading) return;
+    const entry = proposal('command', this.#options.codec.order({ order: 'identify', id }));
     this.#isIdentifying = this.#options.propose(entry, () => {
       this.#isIdentifying = false;
     });
   }
 
-  /** Rejects a plan change that older servers would reject, until the group has an id. */
+  /** Rejects some plan changes until the group has an id. Old logs depend on this result. */
   rejectCommand(command: Uint8Array): Reply | undefined {
     const { status, clock, codec, randomId, group } = this.#options;
     const control = status().identity === undefined ? codec.readOrder(command) : undefined;
-    if (control?.order !== 'plan' || !needsLevel4(control.event)) return undefined;
-    // Try to give the group an id, which works only if all its servers are upgraded. The client's
-    // retry then succeeds.
+    if (control?.order !== 'plan' || !needsIdentity(control.event)) return undefined;
+    // Give the group an id, so that the client's retry succeeds.
     clock.defer(() => this.identify(randomId()));
     return codec.answer({ verdict: 'notPlanned', reason: planErrors.needsUpgrade(group) });
   }
 
-  lead(leaderContext: LeaderContext<Uint8Array>): LeaderCleanup {
-    this.#leaderContext = leaderContext;
+  lead(): LeaderCleanup {
+    this.#isLeading = true;
     const monitor = new PeerMonitor({ ...this.#options, noun: 'slots' });
     return () => {
-      this.#leaderContext = undefined;
+      this.#isLeading = false;
       monitor.stop();
     };
   }

@@ -10,13 +10,7 @@ import { bulkText, type Reply, replyType } from './reply.js';
 export interface GroupHealth extends DestinationReport {
   /** The servers that have not answered the leader for some seconds. */
   readonly silentServers?: readonly ServerId[];
-  /** Whether the group supports collections. False if a server is known to be too old for them. */
-  readonly storesCollections?: boolean;
-  /** The same for the consumer groups of streams. */
-  readonly storesConsumerGroups?: boolean;
-  /** The same for the packed ids of the events of replicated actors. */
-  readonly storesPackedIds?: boolean;
-  /** The lowest feature level of the group's servers, or 0 if unknown. Absent before 0.7.0. */
+  /** The feature level that the group uses. Release 0.8.0 sends 0 while it is unknown. */
   readonly featureLevel?: number;
   /** What the group's service reports about itself; see `GroupStore.health`. */
   readonly service?: unknown;
@@ -38,7 +32,7 @@ export function encodeHealth(health: GroupHealth): Reply {
   return bulkText(JSON.stringify(health));
 }
 
-/** Decodes the response. It is empty if the leader runs an older release and returned an error. */
+/** Decodes the response. It is empty if the leader has returned an error. */
 export function decodeHealth(reply: Reply): GroupHealth {
   if (reply[0] !== replyType.bulk) return {};
   return JSON.parse(decoder.decode(reply.subarray(1))) as GroupHealth;

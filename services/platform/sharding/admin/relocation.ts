@@ -246,7 +246,7 @@ class Relocation {
     const onAmended = (verdict: ShardVerdict | undefined): void => {
       if (verdict?.verdict === 'planned') return this.#deliver(verdict.configuration);
       const isRejected = verdict !== undefined && 'reason' in verdict;
-      const advice = 'it needs a majority of its servers, of release 0.3.0 or later';
+      const advice = 'it needs a majority of its servers';
       this.#done(isRejected ? verdict.reason : `${planner} has not changed the plan: ${advice}`);
     };
     // Send the planner the newest plan first, or it would amend an outdated or invalid plan.

@@ -29,7 +29,7 @@ import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from '.
 export interface CheckReport {
   /** The number of the plan that was checked. */
   readonly plan: number;
-  /** The id of each group. Null until the group and the planner run release 0.3.0 or later. */
+  /** The id of each group. Null until the planner has recorded it. */
   readonly ids: Readonly<Record<string, string | null>>;
   readonly problems: readonly ShardsProblem[];
   /** Sentences that describe the data lost in the latest reconciliation. */

@@ -56,9 +56,3 @@ it('keeps that format until a second group joins, even after rejected control co
   machine.apply(planCommand({ type: 'join', groups: { 'main/2': ['b:1'] } }), entry);
   expect(snapshotOf(machine).equals(snapshotOf(plain))).toBe(false);
 });
-
-it('marks control commands as unreadable by release 395a812', () => {
-  const machine = firstGroup();
-  expect(machine.isNewer!(slotCodec.order({ order: 'end', move: 1, isTaken: true }))).toBe(true);
-  expect(machine.isNewer!(encodeCommand(operation.clear, 0))).toBe(false);
-});

@@ -51,7 +51,7 @@ class Numbers implements Shardable<Request, unknown, Request, unknown> {
   dueMs(): number {
     return this.#values[0]!;
   }
-  isNewer({ value }: Request): boolean {
+  isUrgent({ value }: Request): boolean {
     return value > this.#values[0]!;
   }
   give(): ShardPiece {
@@ -109,7 +109,7 @@ describe('the wrapped machine', () => {
     const { machine, apply } = createGroup();
     apply({ shard: 0, value: 7 });
     expect(machine.dueMs?.()).toBe(7);
-    expect([6, 8].map((value) => machine.isNewer?.({ shard: 0, value }))).toEqual([false, true]);
+    expect([6, 8].map((value) => machine.isUrgent?.({ shard: 0, value }))).toEqual([false, true]);
   });
 
   it('is `this` in the methods of a plain object', () => {

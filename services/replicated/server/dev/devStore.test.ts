@@ -4,6 +4,7 @@ import { createServer } from '../../../../actors/server.js';
 import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
 import { replicate } from '../../replicate.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
+import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';
 import { memoryDevStores } from '../testSupport/memoryDevStore.fixture.js';
 import { devIdentity, unfitText } from './devStore.js';
@@ -54,9 +55,9 @@ it('runs the newest machines, even if their version is lower', async () => {
 
 it('adapts the instances of a log without charts, by comparing with the assumed ones', async () => {
   const { create, settle, store, clock } = await memoryDevStores();
-  const stateMachine = replicate({ m: full });
+  const stateMachine = atLevel(5, replicate({ m: full }));
   const transport = memoryNetwork(clock).transport(devIdentity.id);
-  const old = createServer({ ...devIdentity, stateMachine, transport, store, clock, holdLevel: 5 });
+  const old = createServer({ ...devIdentity, stateMachine, transport, store, clock });
   await settle(old.start());
   await settle(stateMachine.actor(old, 'm', 'a').start());
   await settle(old.takeSnapshot());

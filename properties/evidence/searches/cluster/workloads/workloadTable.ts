@@ -88,10 +88,8 @@ export interface WorkloadRow {
   readonly isCalm?: true;
   /** Whether its programs run again after idle hours, with the same instances and client. */
   readonly resumes?: true;
-  /** The cluster stays at one of these earlier feature levels. */
-  readonly levels?: readonly number[];
-  /** The cluster begins at one of these feature levels, and is upgraded during the run. */
-  readonly firstLevels?: readonly number[];
+  /** The cluster begins at the previous release's level, and either holds it or is upgraded. */
+  readonly earlierLevel?: 'held' | 'upgraded';
 }
 
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
@@ -103,7 +101,6 @@ const peers = {
   disturbs: true,
 } as const;
 const fillsMemory = { aloneBecause: 'it predicts what fits into a tiny memory' };
-const belowLevel5 = { aloneBecause: 'the other workloads need feature level 5' };
 const store = { usesStore: true, tolerates: usual } as const;
 
 function themeRow(theme: Theme): WorkloadRow {
@@ -128,7 +125,7 @@ const rows = {
   values: { draw: valueWorkload, tolerates: ['oldPeers'] },
   timers: { draw: timerWorkload, tolerates: [...usual, 'rollback', 'oldPeers'], resumes: true },
   timeouts: {
-    draw: () => timeoutWorkload(false),
+    draw: timeoutWorkload,
     tolerates: ['deploy', 'wrongClocks'],
     disturbs: true,
   },
@@ -162,7 +159,7 @@ const rows = {
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   peers: { draw: peerWorkload(false), ...peers, groups: 3 },
-  oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6, 8, 9] },
+  oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, earlierLevel: 'upgraded' },
   backlogs: {
     draw: backlogWorkload,
     keepsBudgets: true,
@@ -209,30 +206,13 @@ const rows = {
     needsRaft: true,
     weight: 4,
   },
-  oldTimeouts: {
-    draw: () => timeoutWorkload(true),
-    ...calm,
-    disturbs: true,
-    servers: [1],
-    needsRaft: true,
-    levels: [5, 6],
-  },
   oldLedgers: {
     draw: ledgerWorkload,
+    aloneBecause: 'the other workloads expect the hold to end',
     groups: 1,
     servers: [3],
-    ...belowLevel5,
     needsRaft: true,
-    levels: [4, 4, 5, 6, 9],
-  },
-  oldRecipeEvents: {
-    draw: recipeEventWorkload,
-    tolerates: ['wrongClocks'],
-    groups: 1,
-    servers: [3, 3, 5],
-    ...belowLevel5,
-    needsRaft: true,
-    firstLevels: [1, 2, 4],
+    earlierLevel: 'held',
   },
   strings: themeRow('strings'),
   scripts: themeRow('scripts'),

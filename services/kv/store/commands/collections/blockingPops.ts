@@ -124,7 +124,6 @@ function reportingExpiry(command: StoreCommand): StoreCommand {
     ...command,
     operation: {
       ...operation,
-      changesAtLevel5: () => true,
       run(reader, context) {
         if (!reader.hasFlag(callerFlag.wantsExpiry) || !context.hasLevel5)
           return operation.run(reader, context);

@@ -318,7 +318,6 @@ function rank(isReversed: boolean): CollectionDefinition['run'] {
 const rankTraits = {
   arity: -3,
   level4Arity: 3,
-  changesAtLevel5: (args: Arguments) => args.count > 3,
   syntax: 'key member [WITHSCORE]',
 } as const;
 

@@ -3,7 +3,6 @@
  * XAUTOCLAIM. Each first builds its reply, which may be too long, and only then changes the group.
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../../actors/capabilities.js';
 import { syntaxError } from '../../../../platform/redis/protocol/errors.js';
 import {
   array,
@@ -346,7 +345,7 @@ function* autoClaim(args: Arguments, context: CommandContext): Steps<Reply> {
 }
 
 const defaults = {
-  level: capabilities.level5Commands,
+  isOfLevel5: true,
   flags: 'write fast',
   keys: oneKey,
   reply: 'long',

@@ -3,7 +3,6 @@
  * counts as a change of a watched key, unless it creates the stream.
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../../actors/capabilities.js';
 import { notAnInteger } from '../../../../platform/redis/protocol/errors.js';
 import { errorReply, integer, ok, type Reply } from '../../../../platform/redis/protocol/reply.js';
 import { isPauseDue } from '../../../../platform/redis/protocol/workMeter.js';
@@ -116,7 +115,7 @@ function* removeConsumer(args: Arguments, context: CommandContext): Steps<Reply>
 }
 
 const defaults = {
-  level: capabilities.level5Commands,
+  isOfLevel5: true,
   flags: 'write',
   keys: [2, 2, 1],
   reply: 'short',

@@ -1,6 +1,5 @@
 /** The commands that describe streams and their consumer groups: XINFO and XPENDING. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
-import { capabilities } from '../../../../../actors/capabilities.js';
 import { noSuchKey, syntaxError } from '../../../../platform/redis/protocol/errors.js';
 import {
   array,
@@ -269,7 +268,7 @@ export const streamInfoCommands: readonly StoreCommand[] = defineCommands('strea
     ...defaults,
     name: 'xinfo|consumers',
     opcode: 221,
-    level: capabilities.level5Commands,
+    isOfLevel5: true,
     arity: 4,
     readsClock: true,
     syntax: 'key group',
@@ -280,7 +279,7 @@ export const streamInfoCommands: readonly StoreCommand[] = defineCommands('strea
     ...defaults,
     name: 'xpending',
     opcode: 222,
-    level: capabilities.level5Commands,
+    isOfLevel5: true,
     arity: -3,
     keys: oneKey,
     work: groupsWork(1),

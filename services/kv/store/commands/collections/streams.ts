@@ -61,13 +61,6 @@ function nodeSizeOf({ size, sequence }: Stream, { hasLevel5 }: CommandContext): 
   return hasLevel5 ? Math.max(1, Math.min(fittingCount, entriesPerNode)) : entriesPerNode;
 }
 
-/** Whether XADD or XTRIM may trim with `~`, which can only be among its first arguments. */
-function mayTrimApproximately({ bytes, starts, ends, count }: Arguments): boolean {
-  for (let index = 3; index < Math.min(count, 7); index++)
-    if (ends[index] === starts[index]! + 1 && bytes[starts[index]!] === 0x7e) return true;
-  return false;
-}
-
 /** Removes the oldest entries, and returns their number. */
 function trim(stream: Stream, trimming: Trimming, context: CommandContext): number {
   const { lengthMax, idMin, isApproximate, limit } = trimming;
@@ -290,7 +283,6 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     flags: 'write denyoom fast',
     ...updateDefaults,
     work: searchPerArgument,
-    changesAtLevel5: mayTrimApproximately,
     syntax: `key [NOMKSTREAM] [${trimSyntax}] {*|id} {field value}...`,
     summary: 'Appends an entry to a stream.',
     run: add,
@@ -302,7 +294,6 @@ export const streamCommands: readonly StoreCommand[] = defineCommands('stream', 
     flags: 'write',
     ...updateDefaults,
     work: constantWork,
-    changesAtLevel5: mayTrimApproximately,
     syntax: `key ${trimSyntax}`,
     summary: 'Removes the oldest entries of a stream.',
     run: trimCommand,

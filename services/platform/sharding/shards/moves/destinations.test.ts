@@ -1,10 +1,12 @@
 /** Rebalances a store between two groups on a virtual clock, under the limits on moves. */
+
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../../../testSupport/manualClock.js';
 import { storeCommandsByName } from '../../../../kv/store/commands/commandTable.js';
 import { operation, setFlag } from '../../../../kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../../../kv/store/kvStore.js';
 import { encodeCommand } from '../../../redis/protocol/commandEncoding.js';
+import { keySlot } from '../../../redis/protocol/keySlot.js';
 import { latin1, latin1Bytes } from '../../../redis/protocol/latin1.js';
 import { slotCodec } from '../../../redis/protocol/slotCodec.js';
 import type { Shards } from '../../shardable/shardRanges.js';
@@ -23,7 +25,7 @@ function setUp(aheadMs = 0) {
   const limits = {
     memoryBytes: Number.POSITIVE_INFINITY,
     isAnswering: true,
-    storesCollections: true,
+    hasObstacle: false,
   };
   const stores = { west: shardableKvStateMachine(1), east: shardableKvStateMachine(2) };
   let index = 0;
@@ -45,7 +47,7 @@ function setUp(aheadMs = 0) {
           server: 's2',
         };
         const obstacleFor = (slots: Shards) =>
-          !limits.storesCollections && stores.west.holdsCollections(slots) ? 'too old' : undefined;
+          limits.hasObstacle && slots.last >= keySlot(latin1Bytes('foo')) ? 'too old' : undefined;
         const report = { wallMs: clock.wallMs() + aheadMs, room, obstacleFor };
         clock.schedule(2, () => done(limits.isAnswering ? report : undefined));
       },
@@ -110,15 +112,15 @@ describe('a rebalance', () => {
     expect([movedKeys(), status().blocked]).toEqual([keyCount + 1, undefined]);
   });
 
-  it('freezes no slot with a collection that the destination cannot store', async () => {
+  it('freezes no slot with data that the destination cannot store', async () => {
     const { limits, status, movedKeys, writeToWest, run } = setUp();
-    limits.storesCollections = false;
+    limits.hasObstacle = true;
     const { opcode } = storeCommandsByName.get('rpush')!.operation!;
     writeToWest(encodeCommand(opcode, 0, latin1Bytes('foo'), latin1Bytes('job')));
     await run(1_000);
     expect(movedKeys()).toBeGreaterThan(0);
     expect(status()).toMatchObject({ open: [], blocked: [{ to: 'east', reason: 'too old' }] });
-    limits.storesCollections = true;
+    limits.hasObstacle = false;
     await run(2_000);
     expect([movedKeys(), status().blocked]).toEqual([keyCount + 2, undefined]);
   });

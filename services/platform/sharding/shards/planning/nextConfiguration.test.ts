@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import type { ShardConfiguration } from '../shardConfiguration.js';
-import { needsLevel4, nextConfiguration, type ShardsEvent } from './nextConfiguration.js';
+import { needsIdentity, nextConfiguration, type ShardsEvent } from './nextConfiguration.js';
 import { shards } from './shardController.js';
 
 /** East is leaving, and still owns the shards from 7. */
@@ -54,7 +54,7 @@ it('reinstates a leaving group if all others are lost, which older servers canno
   const reinstating = { ...lose, reinstate: ['east'] };
   expect(() => after(lose)).toThrow('no group would be left');
   expect(after(reinstating).ranges).toEqual([{ first: 0, last: 9, group: 'east' }]);
-  expect([lose, reinstating].map(needsLevel4)).toEqual([false, true]);
+  expect([lose, reinstating].map(needsIdentity)).toEqual([false, true]);
 });
 
 it('rejects an empty join, an unknown owner and a known plan, and cancels a single shard', () => {

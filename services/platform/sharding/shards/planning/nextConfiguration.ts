@@ -77,8 +77,8 @@ type ChangeFunction<E> = (
   shardCount: number,
 ) => ConfigurationChange;
 
-/** Whether servers below feature level 4 would apply the event differently. */
-export function needsLevel4(event: ShardsEvent): boolean {
+/** Whether the planner accepts the event only once it has an id. */
+export function needsIdentity(event: ShardsEvent): boolean {
   if (event.type === 'lose') return event.reinstate !== undefined;
   return ['rebalance', 'cancel', 'limit'].includes(event.type);
 }

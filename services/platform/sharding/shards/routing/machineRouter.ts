@@ -209,8 +209,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     const attempt = () =>
       this.#readOnce(queries, (outcome, error) => {
         if (outcome.type === 'read') return done({ value: outcome.whole });
-        const mayFallBack = outcome.type === 'changing' || error instanceof UnsupportedRead;
-        if (mayFallBack && fallback !== undefined) return fallback();
+        if (outcome.type === 'changing' && fallback !== undefined) return fallback();
         if (outcome.type === 'silent')
           return done({ error: error ?? timeoutError(`group ${outcome.group} does not answer`) });
         if (clock.monotonicMs() < deadlineMs) scheduleRetry(clock, 'contendedRead', attempt);
@@ -268,7 +267,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
         return done('elsewhere');
       }
       const read = indexed.readAnswer(outcome.value);
-      if (read === undefined) return done('silent', new UnsupportedRead(group));
+      if (read === undefined) return done('silent');
       if (read.index > 0 || !needsIndex)
         return done({ index: read.index, answer: read.answers as readonly A[] });
       // Write an empty entry and retry. A server that has just received a snapshot or its first
@@ -391,12 +390,6 @@ export class MachineRouter<C, R, Q = never, A = never> {
       if (isTooLarge(error)) return onResponse({ verdict: 'malformed', reason });
       onResponse({ verdict: error.outcome === 'notDone' ? 'notDone' : 'unknown', reason });
     });
-  }
-}
-
-class UnsupportedRead extends RaftError {
-  constructor(group: string) {
-    super('RAFT_VERSION', 'notDone', `a read across groups needs release 0.3.0 in group ${group}`);
   }
 }
 

@@ -44,7 +44,7 @@ const peerShards = [...peerKeys, ...idleKeys].map((key) => shardOf('peer', key))
 /** The requests begin within this time after the deploy of the new versions, in ms. */
 const loadMs = 1_200;
 
-/** The levels 5 and 6 allow no edit without a new version. */
+/** With `isOld`, the run upgrades raftchart, and so deploys no edits. */
 export function peerWorkload(isOld: boolean): (dice: Dice) => Workload {
   return (dice) => {
     const run = new PeerRun(dice, isOld);

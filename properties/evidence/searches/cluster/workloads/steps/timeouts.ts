@@ -7,8 +7,7 @@ import { burn } from '../../../../../../testSupport/actorProbes/simulatedInterru
 import { checkEqual, outcomeOf } from '../../../../../../testSupport/runs/programChecks.js';
 import { refused, until, type Workload, type World } from '../../world.js';
 
-/** At feature levels 5 and 6, `retry` repeats any event. */
-export function timeoutWorkload(repeatsAnyEvent: boolean): Workload {
+export function timeoutWorkload(): Workload {
   let costMs = 0;
   const purse = createMachine({
     context: { deposits: 0 },
@@ -46,7 +45,7 @@ export function timeoutWorkload(repeatsAnyEvent: boolean): Workload {
         outcomes.map(() => (type === 'deposit' ? refused : 'applied')),
       );
       // Only a timer has no sender to whom its event could be returned.
-      if (type === 'schedule' || repeatsAnyEvent) deposits++;
+      if (type === 'schedule') deposits++;
       checkEqual(`the context after ${type}`, (await logic!.read()).context, { deposits });
     }
   };
