@@ -20,7 +20,6 @@ const machines = replicate({ turnstile });
 
 // Under any fault, the servers must agree on the turnstile's state, and no instance may fail.
 const { runs } = assertActorLaws({
-  strict: true,
   machines,
   servers: [3, 5],
   runs: 10,

@@ -49,6 +49,7 @@ export {
   type SearchResult,
 } from '../properties/search/assertLaws.js';
 export type { Campaign, Failure } from '../properties/search/campaign.js';
+export { type Doubt, Undecided } from '../properties/search/doubts.js';
 export {
   always,
   type ScheduleOptions,

@@ -3,6 +3,7 @@
  * server nor the simulator. Works with any test runner.
  */
 
+export { type Doubt, Undecided } from '../properties/search/doubts.js';
 export {
   type ChartVerdict,
   type CheckChartOptions,
@@ -29,10 +30,9 @@ export {
   type TestEventsOptions,
   testEvents,
 } from '../testing/charts/replay.js';
-export type { RunOptions, Sut, TestEvent } from '../testing/charts/systemUnderTest.js';
+export type { RunOptions, Sut, SutTools, TestEvent } from '../testing/charts/systemUnderTest.js';
 export {
   InvariantFailed,
-  NotAllTaken,
   type TestPathsOptions,
   testPaths,
 } from '../testing/charts/testPaths.js';

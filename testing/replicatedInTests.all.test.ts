@@ -114,8 +114,7 @@ describe('replicated machines in a test cluster', () => {
       };
     };
     const events = () => [{ type: 'coin' }, { type: 'push' }] as const;
-    const onWarning = (message: string) => expect(message).toContain('deadlines were not tested');
-    const { untaken, paths } = await testPaths(turnstile, { events, sut, onWarning });
+    const { untaken, paths } = await testPaths(turnstile, { events, sut, waive: ['deadlines'] });
     expect([untaken, paths]).toEqual([[], 6]);
   });
 

@@ -371,7 +371,6 @@ describe('time, randomness and I/O', () => {
     'actors/basics/reportFailure.ts',
     'actors/wire/utf8.ts',
     'properties/protocols/virtualGlobals.ts',
-    'properties/search/warnings.ts',
     'actors/basics/copyValue.ts', // it copies dates, and reads no time
     'actors/xstateVersion.ts',
     // The steps of these machines get log time from `Date`.

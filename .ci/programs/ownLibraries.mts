@@ -29,6 +29,7 @@ const { unreached } = assertActorLaws({
   command: fc.record({ machine: fc.constant('order'), key: fc.constantFrom('a', 'b', 'c'), event }),
   activities: { charge: { output: fc.string() } },
   runs: 5,
+  waive: ['unreached:order.charging: xstate.error.actor.charge line 1'],
 });
 assert.deepEqual(unreached.states, []);
 

@@ -10,6 +10,7 @@ import {
 } from 'xstate';
 import { getShortestPaths, getSimplePaths } from 'xstate/graph';
 import { activeNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
+import { doubtKinds } from '../../properties/search/doubts.js';
 import { historyText, stateText } from '../../testing/charts/formatState.js';
 import { canReceive } from '../../testing/charts/model/childActors.js';
 import { MachineModel, type Model, type ModelState } from '../../testing/charts/model/model.js';
@@ -37,8 +38,11 @@ export function programOf(machine: AnyStateMachine, view: View): Sut<AnyStateMac
   return {
     send(event: EventObject, { afterMs }) {
       if (afterMs > 0) clock.increment(afterMs);
-      const isTime = parseBuiltInEvent(event.type)?.kind === 'after';
-      if (!isTime && actor.getSnapshot().status === 'active') actor.send(event);
+      const kind = parseBuiltInEvent(event.type)?.kind;
+      const snapshot = actor.getSnapshot();
+      // An actor would fail on the error of a child that it has stopped.
+      if (kind === 'error' && !canReceive(event, snapshot)) return;
+      if (kind !== 'after' && snapshot.status === 'active') actor.send(event);
     },
     check(expected) {
       if (view(actor.getSnapshot()) !== view(expected)) throw new Error('the program differs');
@@ -65,7 +69,8 @@ export function fails(suite: Suite, machine: AnyStateMachine, view: View): boole
 /** Returns raftchart's default tests, and the number of steps that they send if they pass. */
 export async function raftchartTests(chart: Chart, view: View) {
   const machine = machineOf(chart.root);
-  const tests = paths(machine, { events: () => chart.events });
+  // The benchmark counts only failures.
+  const tests = paths(machine, { events: () => chart.events, waive: doubtKinds });
   let stepCount = 0;
   for (const { test } of tests) {
     const program = programOf(machine, view);

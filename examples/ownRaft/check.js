@@ -12,7 +12,6 @@ try {
   const { runs, scenarios } = await assertRaftAsync({
     make: (host) => new Raft(host, values.bug),
     runs: values.runs && Number(values.runs),
-    strict: true,
     reportDirectory: 'reports',
   });
   console.log(`${runs} runs and ${scenarios.length} scenarios passed`);

@@ -17,7 +17,6 @@ try {
   const { runs, events } = assertProtocol({
     ...protocol({ hasBug: values.bug }),
     runs: Number(values.runs),
-    strict: true,
     reportDirectory: 'reports',
   });
   console.log(`${runs} runs with ${events} steps passed`);

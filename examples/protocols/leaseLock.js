@@ -69,7 +69,7 @@ export function leaseLock({ hasBug = false } = {}) {
   const client = { machine: clientMachine(hasBug), persist: ({ context }) => context.attempt };
   return {
     nodes: { server: { machine: server, persist: ({ value }) => value }, ann: client, bob: client },
-    always: { 'Mutual Exclusion': (nodes) => holders(nodes).length <= 1 },
+    invariants: { 'Mutual Exclusion': (nodes) => holders(nodes).length <= 1 },
     eventually: { 'Lock Granted': (nodes) => holders(nodes).length > 0 },
     sometimes: {
       'ann holds the lock': (nodes) => holders(nodes)[0]?.id === 'ann',

@@ -122,7 +122,7 @@ export function paxos({ hasBug = false } = {}) {
       ...proposers.map((id) => [id, proposerNode]),
       ...acceptors.map((id) => [id, acceptorNode]),
     ]),
-    always: { Agreement: (nodes) => new Set(decisions(nodes)).size <= 1 },
+    invariants: { Agreement: (nodes) => new Set(decisions(nodes)).size <= 1 },
     eventually: { Termination: (nodes) => decisions(nodes).length === proposers.length },
     sometimes: {
       'ann wins': (nodes) => decisions(nodes).includes('ann'),

@@ -78,7 +78,7 @@ export function twoPhaseCommit({ hasBug = false } = {}) {
       coordinator: { machine: coordinator, persist },
       ...Object.fromEntries(participants.map((id) => [id, participant])),
     },
-    always: {
+    invariants: {
       Atomicity: (nodes) => !(nodes.some(isIn('committed')) && nodes.some(isIn('aborted'))),
     },
     eventually: {

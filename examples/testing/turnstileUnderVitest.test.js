@@ -38,12 +38,9 @@ function sut(program = new Turnstile()) {
 
 const events = () => [{ type: 'coin' }, { type: 'push' }];
 
-it.each(paths(turnstile, { events, strict: true }))(
-  'a turnstile, after $description',
-  async (path) => {
-    await path.test(sut());
-  },
-);
+it.each(paths(turnstile, { events }))('a turnstile, after $description', async (path) => {
+  await path.test(sut());
+});
 
 test('random tests find a turnstile that sticks open, and shrink the counterexample', async () => {
   class WornTurnstile extends Turnstile {

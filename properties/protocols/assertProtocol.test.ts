@@ -43,8 +43,8 @@ function violationOf(protocol: Protocol, windows: readonly FaultWindow[] = []) {
 
 /** Returns the time at which the last node enters `pinged`. Nodes start at 10 ms. */
 function pingedAtMs(protocol: Protocol, windows: readonly FaultWindow[] = []) {
-  const always = { Waits: (views: readonly NodeView[]) => !isPinged(views) };
-  const atMs = violationOf({ ...protocol, always }, windows)?.at;
+  const invariants = { Waits: (views: readonly NodeView[]) => !isPinged(views) };
+  const atMs = violationOf({ ...protocol, invariants }, windows)?.at;
   return atMs && Math.floor(atMs);
 }
 
@@ -100,7 +100,10 @@ describe('a link', () => {
 
 describe('the search', () => {
   it('finds a safety violation, and shrinks it to the fault that matters', () => {
-    const { found } = searchProtocol({ nodes, always: { Once: (views) => countOf(views) <= 1 } });
+    const { found } = searchProtocol({
+      nodes,
+      invariants: { Once: (views) => countOf(views) <= 1 },
+    });
     const kinds = found!.case.schedule.windows.map(({ fault }) => fault.kind);
     expect(kinds.join()).toMatch(/^(?:duplication|replay|crash)$/u);
   });
@@ -129,8 +132,10 @@ describe('the search', () => {
   it('gives no false pass', () => {
     const sometimes = { never: () => false };
     expect(() => assertProtocol({ nodes, runs: 3, sometimes })).toThrow(NotTried);
-    const always = { Async: (() => Promise.resolve(false)) as never };
-    expect(() => assertProtocol({ nodes, always })).toThrow('the property returned no boolean');
+    const invariants = { Async: (() => Promise.resolve(false)) as never };
+    expect(() => assertProtocol({ nodes, invariants })).toThrow(
+      'Async must return true or false, but it is async',
+    );
     expect(() => assertProtocol({ nodes, runs: 0 })).toThrow(RangeError);
     expect(() => assertProtocol({ nodes, faults: ['wipe' as never] })).toThrow('no fault "wipe"');
   });

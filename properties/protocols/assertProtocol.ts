@@ -21,19 +21,12 @@
  * checked only within a bounded time after the faults.
  */
 
-import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
 import { outlineOf } from '../../services/replicated/reads/listing/describeMachines.js';
 import { protocolPageRun } from '../../ui/runPage/protocolViewModel.js';
 import { assertTried, runSearch, type SearchResult } from '../search/assertLaws.js';
 import type { Case, Failure } from '../search/campaign.js';
-import {
-  assertTestOptions,
-  type OptionNames,
-  unreachedWarnings,
-  type WarningOptions,
-  Warnings,
-} from '../search/warnings.js';
-import { ProtocolSimulation, playProtocol } from './playProtocol.js';
+import { type DoubtOptions, Doubts } from '../search/doubts.js';
+import { assertProtocolOptions, ProtocolSimulation, playProtocol } from './playProtocol.js';
 import type { Protocol } from './protocol.js';
 import { ProtocolCoverage, type ProtocolUnreached } from './protocolCoverage.js';
 import {
@@ -46,7 +39,7 @@ import { RunRecorder } from './runRecorder.js';
 import { shrinkAcrossSeeds } from './shrinkAcrossSeeds.js';
 import { measureTimeScales } from './timeScales.js';
 
-export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions, WarningOptions {
+export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions, DoubtOptions {
   /** The states, transitions and timers that no run needs to reach, each with the reason. */
   readonly unreachable?: Readonly<Record<string, string>>;
   /** Number of schedules to run (default 1,000). */
@@ -61,35 +54,23 @@ export interface ProtocolSearch extends Protocol, ProtocolScheduleOptions, Warni
 export type ProtocolSearchResult = Omit<SearchResult<unknown>, 'transitions'> & {
   /** The states, transitions and timers that no run reached. */
   readonly unreached: ProtocolUnreached;
-  readonly warnings: readonly string[];
-};
-
-const optionNames: OptionNames<ProtocolSearch> = {
-  nodes: true,
-  always: true,
-  eventually: true,
-  sometimes: true,
-  link: true,
-  faults: true,
-  windowsMax: true,
-  forMs: true,
-  quietMs: true,
-  latencyMs: true,
-  unreachable: true,
-  runs: true,
-  seed: true,
-  reportDirectory: true,
 };
 
 /** Searches for a schedule that violates a property of the protocol, and shrinks the first one. */
 export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
   const { runs: runsMax = 1_000, seed = 1 } = options;
   if (!(runsMax >= 1)) throw new RangeError(`runs: ${runsMax} is not a number >= 1`);
-  assertTestOptions('searchProtocol', options, optionNames);
-  const warnings = new Warnings(options);
+  assertProtocolOptions('searchProtocol', options);
+  const doubts = new Doubts(options);
   assertScheduleOptions(options);
-  for (const message of definitionWarnings(options)) warnings.add(message);
-  warnings.assertNone();
+  const { invariants, eventually, sometimes } = options;
+  if (Object.keys({ ...invariants, ...eventually, ...sometimes }).length === 0)
+    doubts.add(
+      'unchecked',
+      'the protocol has no property, so only exceptions and livelocks are found',
+      'properties',
+    );
+  doubts.assertNone();
   const scales = measureTimeScales(options);
   const livenessMs = options.quietMs ?? Math.ceil(scales.livenessMs);
   const coverage = new ProtocolCoverage(options);
@@ -105,9 +86,13 @@ export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
   const missed = Object.keys(options.sometimes ?? {}).filter((name) => !(name in totals.sometimes));
   if (found === undefined) {
     for (const ms of scales.skippedMs)
-      warnings.add(`a delay of ${ms} ms is too long to search beside the other timers; shorten it`);
-    for (const message of coverageWarnings(options, coverage, totals.faults)) warnings.add(message);
-    warnings.assertNone();
+      doubts.add(
+        'deadlines',
+        `a delay of ${ms} ms is too long to search beside the other timers; shorten it`,
+        String(ms),
+      );
+    addCoverageDoubts(doubts, options, coverage, totals.faults);
+    doubts.assertNone();
   }
   const smallest = found && replayable(options, shrinkAcrossSeeds(play, found), livenessMs);
   return {
@@ -115,48 +100,37 @@ export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
     missed,
     found: smallest,
     unreached: coverage.unreached,
-    warnings: warnings.messages,
   };
 }
 
-function* definitionWarnings({
-  nodes,
-  always,
-  eventually,
-  sometimes,
-}: Protocol): Generator<string> {
-  for (const [id, node] of Object.entries(nodes)) {
-    if (node.machine?.root === undefined) throw new TypeError(`nodes.${id} must be { machine }`);
-    assertKnownOptions(`nodes.${id}`, node, { machine: true, persist: true });
-  }
-  for (const [name, table] of Object.entries({ always, eventually, sometimes }))
-    if (typeof table === 'function')
-      throw new TypeError(
-        `${name} must name its properties, as in { ${name}: { Name: (nodes) => … } }`,
-      );
-  if (Object.keys({ ...always, ...eventually, ...sometimes }).length === 0)
-    yield 'the protocol has no property, so only exceptions and livelocks are found';
-}
-
-function* coverageWarnings(
+function addCoverageDoubts(
+  doubts: Doubts,
   options: ProtocolSearch,
   coverage: ProtocolCoverage,
   faults: SearchResult['faults'],
-): Generator<string> {
+): void {
   const { unreachable, nodes } = options;
-  yield* unreachedWarnings({ ...coverage.unreached }, unreachable);
+  const { states, transitions, timers } = coverage.unreached;
+  doubts.addUnreached('state', states, unreachable);
+  doubts.addUnreached('transition', transitions, unreachable);
+  doubts.addUnreached('timer', timers, unreachable);
   for (const type of coverage.unknownTypes)
-    yield `no machine has a transition for the message ${type}`;
+    doubts.add('unknown-name', `no machine has a transition for the message ${type}`, type);
   if (Object.keys(nodes).length > 1 && !coverage.hasMessages)
-    yield "no node sent a message; a node must emit { type: 'send', to, message }";
+    doubts.add(
+      'unchecked',
+      "no node sent a message; a node must emit { type: 'send', to, message }",
+      'messages',
+    );
   const expectsFaults = options.faults?.length !== 0 && options.windowsMax !== 0;
   if (expectsFaults && Object.values(faults).every(({ mattered }) => mattered === 0))
-    yield 'no fault had an effect in any run';
+    doubts.add('unchecked', 'no fault had an effect in any run', 'faults');
 }
 
 /**
  * Runs {@link searchProtocol} and returns its result. Throws `LawBroken` if a property is
- * violated, and `NotTried` if a situation in `sometimes` never occurred.
+ * violated, and `NotTried` if a situation in `sometimes` never occurred. Throws `Undecided` for a
+ * doubt.
  *
  * @example
  * ```ts
@@ -176,7 +150,6 @@ function* coverageWarnings(
  *   nodes: { sender: { machine: sender }, receiver: { machine: receiver } },
  *   eventually: { Delivery: ([, it]) => it.snapshot.matches('reached') },
  *   runs: 10,
- *   strict: true,
  * });
  * ```
  */

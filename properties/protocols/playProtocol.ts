@@ -1,14 +1,22 @@
 /** Runs one schedule of a protocol and checks its properties. */
 import type { Link } from '../../actors/observing/linkOperators.js';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
+import { assertKnownOptions } from '../../machines/basics/knownOptions.js';
 import type { Message } from '../../machines/state/messages.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { MessageCodec } from '../../sim/network/network.js';
 import type { Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
+import { assertConditions, forConditions, holds } from '../search/conditions.js';
+import { assertTestOptions } from '../search/doubts.js';
 import { type Inspector, MachineNode } from './machineNode.js';
 import { allNodes, NodeCluster, type NodeListeners } from './nodeCluster.js';
-import { assertProtocolFaults, type Protocol, type ProtocolProperty } from './protocol.js';
+import {
+  assertProtocolFaults,
+  type NodeView,
+  type Protocol,
+  type ProtocolProperty,
+} from './protocol.js';
 
 export interface ProtocolRunOptions {
   readonly listeners?: NodeListeners<MachineNode>;
@@ -23,6 +31,35 @@ const jsonMessages: MessageCodec = {
   decode: (bytes) => JSON.parse(decoder.decode(bytes)) as Message,
   isMessage: (value) => typeof (value as Partial<Message> | undefined)?.type === 'string',
 };
+
+/** A replay takes the options of the search that found its case. */
+const optionNames = {
+  nodes: true,
+  invariants: true,
+  eventually: true,
+  sometimes: true,
+  link: true,
+  faults: true,
+  windowsMax: true,
+  forMs: true,
+  quietMs: true,
+  latencyMs: true,
+  unreachable: true,
+  runs: true,
+  seed: true,
+  reportDirectory: true,
+};
+
+/** Throws for an unknown option, and for nodes or properties that have the wrong form. */
+export function assertProtocolOptions(subject: string, protocol: Protocol): void {
+  assertTestOptions(subject, protocol, optionNames);
+  const { nodes, invariants, eventually, sometimes } = protocol;
+  for (const [id, node] of Object.entries(nodes)) {
+    if (node.machine?.root === undefined) throw new TypeError(`nodes.${id} must be { machine }`);
+    assertKnownOptions(`nodes.${id}`, node, { machine: true, persist: true });
+  }
+  assertConditions({ invariants, eventually, sometimes });
+}
 
 /**
  * Runs one case, such as the one that a failed search has printed, until its end or its first
@@ -42,7 +79,7 @@ const jsonMessages: MessageCodec = {
  * const { violations } = playProtocol(
  *   {
  *     nodes: { lamp: { machine: lamp } },
- *     always: { Dark: ([it]) => it.snapshot.matches('dark') },
+ *     invariants: { Dark: ([it]) => it.snapshot.matches('dark') },
  *   },
  *   parseSchedule(saved, 'schedule.json'),
  * );
@@ -50,6 +87,7 @@ const jsonMessages: MessageCodec = {
  * ```
  */
 export function playProtocol(protocol: Protocol, testCase: Case<unknown>): Run {
+  assertProtocolOptions('playProtocol', protocol);
   return new ProtocolSimulation(protocol, testCase).finish();
 }
 
@@ -59,6 +97,7 @@ export class ProtocolSimulation {
   readonly #livenessMs: number;
   readonly #cluster: NodeCluster<MachineNode>;
   readonly #nodes: readonly MachineNode[];
+  readonly #views: readonly NodeView[];
   /** The liveness properties that have not held yet. Empty until the faults have healed. */
   #awaited: (readonly [name: string, property: ProtocolProperty])[] = [];
 
@@ -88,6 +127,16 @@ export class ProtocolSimulation {
       check: (node, { event }) => this.#check(node, event),
     });
     this.#nodes = this.#cluster.nodes;
+    const charts = Object.values(protocol.nodes).map(({ machine }) => machine);
+    this.#views = this.#nodes.map((node) => ({
+      id: node.id,
+      get isUp() {
+        return node.isUp;
+      },
+      get snapshot() {
+        return forConditions(node.snapshot, charts);
+      },
+    }));
   }
 
   /** Runs the schedule, and then the quiet period. */
@@ -105,12 +154,12 @@ export class ProtocolSimulation {
     cluster.runUntilHealed();
     const healedMs = cluster.clock.nowMs;
     const properties = Object.entries(this.#protocol.eventually ?? {});
-    this.#awaited = properties.filter(([, property]) => !this.#holds(property));
+    this.#awaited = properties.filter(([name, property]) => !this.#holds(name, property));
     cluster.runUntil(healedMs + quietMs);
     cluster.runUntil(healedMs + this.#livenessMs, () => this.#awaited.length === 0);
     for (const [name, property] of this.#awaited) {
       const sentence = `"${name}" holds within ${this.#livenessMs} ms after the last fault.`;
-      cluster.fail(name, sentence, allNodes, this.#flawOf(property));
+      cluster.fail(name, sentence, allNodes, this.#flawOf(name, property));
     }
   }
 
@@ -121,36 +170,36 @@ export class ProtocolSimulation {
     }
     // A machine that threw while it was created has no state for the properties to read.
     if (this.#nodes.some(({ snapshot }) => snapshot.status === 'error')) return;
-    const { always = {}, sometimes = {} } = this.#protocol;
-    for (const [name, property] of Object.entries(always)) {
-      if (this.#holds(property)) continue;
+    const { invariants = {}, sometimes = {} } = this.#protocol;
+    for (const [name, property] of Object.entries(invariants)) {
+      if (this.#holds(name, property)) continue;
       this.#cluster.fail(
         name,
         `"${name}" holds after every step.`,
         node.id,
-        this.#flawOf(property),
+        this.#flawOf(name, property),
       );
     }
     for (const [name, property] of Object.entries(sometimes))
-      if (!Object.hasOwn(this.#cluster.sometimes, name) && this.#holds(property))
+      if (!Object.hasOwn(this.#cluster.sometimes, name) && this.#holds(name, property))
         this.#cluster.sometimes[name] = 1;
-    this.#awaited = this.#awaited.filter(([, property]) => !this.#holds(property));
+    this.#awaited = this.#awaited.filter(([name, property]) => !this.#holds(name, property));
   }
 
-  /** Only `true` counts, so that the promise of an async property does not pass for it. */
-  #holds(property: ProtocolProperty): boolean {
+  /** A property that throws does not hold. */
+  #holds(name: string, property: ProtocolProperty): boolean {
     try {
-      return (property(this.#nodes) as unknown) === true;
+      return holds(name, property, this.#views);
     } catch {
       return false;
     }
   }
 
   /** Explains a property that does not hold: with its error, or with the states of the nodes. */
-  #flawOf(property: ProtocolProperty): string {
+  #flawOf(name: string, property: ProtocolProperty): string {
     try {
-      const result: unknown = property(this.#nodes);
-      return result === false ? this.#statesText() : `the property returned no boolean`;
+      holds(name, property, this.#views);
+      return this.#statesText();
     } catch (error) {
       return String(error);
     }

@@ -55,7 +55,7 @@ export interface Protocol {
   /** The nodes by id. A schedule refers to them by their position, from 0. */
   readonly nodes: Readonly<Record<string, NodeDefinition>>;
   /** Safety properties by name. Each must hold after every step. */
-  readonly always?: Readonly<Record<string, ProtocolProperty>>;
+  readonly invariants?: Readonly<Record<string, ProtocolProperty>>;
   /** Liveness properties by name. Each must hold at some moment after the last fault has healed. */
   readonly eventually?: Readonly<Record<string, ProtocolProperty>>;
   /** Situations by name. Each must occur in some run, or the search has proved too little. */

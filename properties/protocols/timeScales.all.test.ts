@@ -27,7 +27,7 @@ function failover(heartbeatMs: number, timeout: number | (() => number)): Protoc
         ),
       },
     },
-    always: {
+    invariants: {
       'One Leader': (nodes) =>
         !nodes.every(({ isUp, snapshot }) => isUp && snapshot.matches('leading')),
     },
@@ -78,7 +78,7 @@ describe('the times of a search', () => {
       eventually: { Done: ([a]) => a!.snapshot.matches('done') },
       faults: [],
       runs: 3,
-      onWarning() {},
+      waive: ['unreached'],
     });
     expect(unreached.states).toEqual(['a.late', 'b.late']);
   });
@@ -92,7 +92,7 @@ describe('a search does not pass silently', () => {
     });
     const { found } = searchProtocol({
       nodes: { a: { machine } },
-      always: { Held: ([a]) => a!.snapshot.matches('held') },
+      invariants: { Held: ([a]) => a!.snapshot.matches('held') },
       eventually: { Up: () => true },
       faults: [],
       forMs: 1_000,
@@ -101,12 +101,14 @@ describe('a search does not pass silently', () => {
   });
 
   it('if a timer is out of reach', () => {
-    const { warnings, unreached } = assertProtocol({
+    const { unreached } = assertProtocol({
       ...failover(50, 86_400_000),
       runs: 5,
-      onWarning() {},
+      waive: ['deadlines:86400000', 'unreached'],
     });
-    expect(warnings[0]).toContain('86400000 ms is too long to search');
+    expect(() => assertProtocol({ ...failover(50, 86_400_000), runs: 5 })).toThrow(
+      '86400000 ms is too long to search',
+    );
     expect(unreached).toEqual({
       states: ['backup.leading'],
       transitions: [],
@@ -118,17 +120,19 @@ describe('a search does not pass silently', () => {
   const mute = { machine: createMachine({}) };
   it.each([
     [{}, 'no machine has a transition for the message Ping'],
-    [{}, 'no run reached these transitions: a: ping line 1'],
-    [{ allways: {} }, 'did you mean always?'],
-    [{ always: {} }, 'has no property'],
-    [{ always: () => true }, 'must name its properties'],
+    [{}, '[unreached:a: ping line 1]'],
+    [{ invariant: {} }, 'did you mean invariants?'],
+    [{ invariants: { Typo: ([a]: any) => !a.snapshot.matches('lost') } }, 'there is no state lost'],
+    [{ invariants: {} }, 'has no property'],
+    [{ invariants: () => true }, 'must name its conditions'],
     [{ nodes: { b: { machine, persists() {} } } }, 'did you mean persist?'],
     [{ nodes: { a: mute, b: mute } }, 'no node sent a message'],
     [{ nodes: { a: mute }, faults: ['loss'] }, 'no fault had an effect'],
   ])('with a mistake (%#)', (options, message) => {
-    const protocol = { nodes: { a: { machine }, b: { machine } }, always: { True: () => true } };
-    expect(() =>
-      assertProtocol({ ...protocol, runs: 5, strict: true, ...options } as never),
-    ).toThrow(message);
+    const protocol = {
+      nodes: { a: { machine }, b: { machine } },
+      invariants: { True: () => true },
+    };
+    expect(() => assertProtocol({ ...protocol, runs: 5, ...options } as never)).toThrow(message);
   });
 });

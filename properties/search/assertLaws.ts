@@ -52,14 +52,14 @@ import {
   type Failure,
   knownCampaignOptions,
 } from './campaign.js';
+import { assertTestOptions, type DoubtOptions, Doubts, type OptionNames } from './doubts.js';
 import { writeReport } from './nodeFailureReport.js';
 import { type PlayOptions, play, playOn, runningSum, withTransitionCounter } from './play.js';
 import { recordCase } from './recordCase.js';
 import { knownScheduleOptions, type ScheduleOptions, schedules } from './schedules.js';
 import { UncheckedResults } from './uncheckedResults.js';
-import { assertTestOptions, type OptionNames, type WarningOptions, Warnings } from './warnings.js';
 
-export interface Search<C = number, R = unknown> extends ScheduleOptions<C>, WarningOptions {
+export interface Search<C = number, R = unknown> extends ScheduleOptions<C>, DoubtOptions {
   /** The state machine to replicate (default: a running sum). Requires `command`. */
   readonly stateMachine?: MakeStateMachine<C, R, any, any>;
   /** A sequential specification of the state machine, for the linearizability check. */
@@ -146,16 +146,25 @@ const optionNames: OptionNames<Search> = {
 /** Searches for a schedule that violates an invariant. */
 export function search<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
   assertTestOptions('search', options, optionNames);
-  const warnings = new Warnings(options);
-  if (options.laws?.length === 0) warnings.add('`laws` is empty, so no invariant is checked');
+  const doubts = new Doubts(options);
+  if (options.laws?.length === 0)
+    doubts.add('unchecked', '`laws` is empty, so no invariant is checked', 'laws');
   if (options.model !== undefined && options.laws?.every(({ name }) => name !== 'Linearizability'))
-    warnings.add('`model` is not checked, because `laws` replaces the default; use lawsFor(model)');
+    doubts.add(
+      'unchecked',
+      '`model` is not checked, because `laws` replaces the default; use lawsFor(model)',
+      'model',
+    );
   if (
     options.command !== undefined &&
     fc.sample(options.command, { seed: 1, numRuns: 20 }).every((item) => item === undefined)
   )
-    warnings.add('`command` generates only undefined, which stands for a query; generate null');
-  warnings.assertNone();
+    doubts.add(
+      'unchecked',
+      '`command` generates only undefined, which stands for a query; generate null',
+      'command',
+    );
+  doubts.assertNone();
   const counter = options.countsTransitions === true ? new TransitionCounter() : undefined;
   const playCase = createPlayer(options, counter);
   const unchecked = options.model && new UncheckedResults(options.model);
@@ -170,8 +179,8 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
     ...(counter !== undefined && { transitions: () => counter.result }),
   });
   if (result.found !== undefined) return result;
-  for (const message of unchecked?.warnings() ?? []) warnings.add(message);
-  warnings.assertNone();
+  for (const message of unchecked?.messages() ?? []) doubts.add('unchecked', message, 'results');
+  doubts.assertNone();
   return result;
 }
 
@@ -249,7 +258,6 @@ function reportLines(report: string | Error | undefined): string[] {
  *   command: fc.nat(9),
  *   model: reducerModel(sum),
  *   laws: allLaws,
- *   strict: true,
  *   runs: 2, // Use hundreds in a real test.
  * });
  * ```

@@ -24,7 +24,7 @@ function violationOf(reducer: any, options: object = {}): string | undefined {
     ...(fromReducer(reducer) as any)(...args),
     query: undefined,
   });
-  const limits = { runs: 8, failuresMax: 1, shrinkRunsMax: 0, strict: true };
+  const limits = { runs: 8, failuresMax: 1, shrinkRunsMax: 0 };
   return search({ stateMachine, command, model, ...limits, ...options }).found?.violation.law;
 }
 

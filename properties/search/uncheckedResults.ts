@@ -33,7 +33,7 @@ export class UncheckedResults {
     }
   }
 
-  *warnings(): Generator<string> {
+  *messages(): Generator<string> {
     if (this.#needsAnswer)
       yield 'a result was undefined, which `step` takes for unknown; give the model an `answer`';
     for (const [name, { returned, threw }] of this.#countsByType)

@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createMachine, fromPromise, raise, sendParent } from 'xstate';
+import {
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  fromPromise,
+  raise,
+  sendParent,
+} from 'xstate';
+import { doubtKinds } from '../../properties/search/doubts.js';
 import { slow } from '../../testSupport/sampling.js';
 import { checkChart } from './checkChart.js';
 
@@ -24,15 +32,13 @@ const upload = (retriesMax: number) =>
     },
   });
 const canReach = { Sent: ({ value }: { value: unknown }) => value === 'sent' };
-const onWarning = () => {};
 
 describe('checkChart', () => {
   it('proves an invariant of a finite chart', slow, () => {
     const verdict = checkChart(upload(2), {
       invariants: { Bounded: ({ context }) => context.retries <= 2 },
-      strict: true,
     });
-    expect(verdict).toEqual({ ok: true, isComplete: true, states: 9, warnings: [] });
+    expect(verdict).toMatchObject({ ok: true, isComplete: true, states: 9, doubts: [] });
   });
 
   it('finds the state from which a goal is out of reach', () => {
@@ -71,13 +77,13 @@ describe('checkChart', () => {
   ])(
     'neither passes nor invents a counterexample if the search is incomplete (%#)',
     (machine: any, reason) => {
-      const options = { canReach, limit: 50, onWarning };
+      const options = { canReach, limit: 50 };
       expect(checkChart(machine, options)).toMatchObject({
         ok: false,
         isComplete: false,
         counterexample: undefined,
       });
-      expect(() => checkChart(machine, { ...options, strict: true })).toThrow(reason);
+      expect(checkChart(machine, options).message).toContain(reason);
     },
   );
 
@@ -94,9 +100,7 @@ describe('checkChart', () => {
       sent: {},
     };
     const machine = createMachine({ initial: 'loading', states } as never);
-    expect(
-      checkChart(machine, { canReach, children: true, events: () => [], onWarning }),
-    ).toMatchObject({
+    expect(checkChart(machine, { canReach, children: true, events: () => [] })).toMatchObject({
       isComplete: false,
       counterexample: { message: 'Sent is out of reach after xstate.error.actor.load' },
     });
@@ -110,7 +114,6 @@ describe('checkChart', () => {
       const states = { open, held: { on: { pay: target } }, sent: {}, lost: {} };
       return checkChart(createMachine({ initial: 'open', states } as never), {
         canReach,
-        onWarning,
       }).counterexample;
     };
     expect(counterexampleWith('sent')).toBeUndefined();
@@ -125,30 +128,21 @@ describe('checkChart', () => {
         'v1.0': {},
       },
     });
-    const warningsOf = (value: unknown, kind = 'invariants') =>
-      checkChart(cart, { [kind]: { Named: (snapshot: any) => snapshot.matches(value) }, onWarning })
-        .warnings;
+    const check = (value: unknown, kind = 'canReach') =>
+      checkChart(cart, { [kind]: { Named: (snapshot: any) => snapshot.matches(value) } });
 
     it.each(['open', 'open.empty', { open: 'empty' }, { open: {} }, 'v1\\.0'])(
       'may be %j',
       (value) => {
-        expect(warningsOf(value)).toEqual([]);
+        expect(check(value).doubts).toEqual([]);
       },
     );
 
-    it('may be missing if it is one alternative of a goal, but not in an invariant', () => {
-      const conditions = {
-        Either: (snapshot: any) => snapshot.matches('shut') || snapshot.matches('open'),
-      };
-      expect(checkChart(cart, { canReach: conditions, onWarning }).warnings).toEqual([]);
-      expect(checkChart(cart, { invariants: conditions, onWarning }).warnings).toHaveLength(1);
-    });
-
-    it.each(['invariants', 'canReach'])('causes a warning in %s if the chart lacks it', (kind) => {
+    it.each(['invariants', 'canReach'])('is refused in %s if the chart lacks it', (kind) => {
       for (const value of ['open.emty', { open: 'emty' }])
-        expect(warningsOf(value, kind)).toEqual([
-          'Named names open.emty, which is not a state; did you mean open.empty?',
-        ]);
+        expect(() => check(value, kind)).toThrow(
+          'there is no state open.emty; did you mean open.empty?',
+        );
     });
   });
 
@@ -166,14 +160,13 @@ describe('checkChart', () => {
     it.each([false, true])('is a timer (in a child: %s)', (children) => {
       const saving = chart({ invoke: { id: 'save', src: fromPromise(async () => {}) } });
       const machine = children ? createMachine({ invoke: { src: saving } }) : saving;
-      const { counterexample, assumptions } = checkChart(machine, {
+      const { counterexample, doubts } = checkChart(machine, {
         invariants,
         children,
         events: () => [],
-        onWarning,
       });
       expect(counterexample?.message).toBe('Alive does not hold after xstate.error.actor.save');
-      expect(assumptions).toContain('the delay patience has no implementation');
+      expect(doubts.map(({ name }) => name)).toContain('no-implementation:patience');
       expect(saving.implementations.delays['patience']).toBeUndefined();
     });
 
@@ -184,9 +177,8 @@ describe('checkChart', () => {
       });
       const seen = new Set<string>();
       const Any = ({ value }: { value: unknown }) => seen.add(JSON.stringify(value)).size > 0;
-      expect(checkChart(machine, { invariants: { Any }, events: () => [], strict: true }).ok).toBe(
-        true,
-      );
+      const waive = ['no-implementation:patience'];
+      expect(checkChart(machine, { invariants: { Any }, events: () => [], waive }).ok).toBe(true);
       expect(seen.size).toBe(3);
     });
   });
@@ -194,6 +186,86 @@ describe('checkChart', () => {
   it('refuses conditions that cannot fail', () => {
     expect(() => checkChart(upload(1), {})).toThrow('name a condition');
     const invariants = { Async: (async () => false) as never };
-    expect(() => checkChart(upload(1), { invariants })).toThrow('Async must return a boolean');
+    expect(() => checkChart(upload(1), { invariants })).toThrow(
+      'must return true or false, but it is async',
+    );
+  });
+
+  it('is undecided by a branch that was never taken, unless that doubt is waived', () => {
+    const options = { invariants: { Any: () => true }, events: [{ type: 'pay', amount: 0 }] };
+    const { ok, counterexample, message } = checkChart(needsPayload, options);
+    expect([ok, counterexample]).toEqual([false, undefined]);
+    expect(message).toContain('waive: ["unreached:open: pay line 1"]');
+    const isOkWith = (name: string) => checkChart(needsPayload, { ...options, waive: [name] }).ok;
+    const names = ['unreached:open: pay line 1', 'unreached', 'unreached:other', 'limit'];
+    expect(names.map(isOkWith)).toEqual([true, true, false, false]);
+  });
+
+  it('lets no waiver hide a failure', () => {
+    expect(checkChart(upload(1), { canReach, waive: doubtKinds }).ok).toBe(false);
+  });
+
+  describe.each([
+    ['invoked', (src: AnyStateMachine) => ({ invoke: { id: 'job', src } })],
+    [
+      'spawned',
+      (src: AnyStateMachine) => ({
+        entry: assign({ job: ({ spawn }) => spawn(src, { id: 'job' }) }),
+      }),
+    ],
+  ])('a child machine that is %s', (_, start) => {
+    const parentOf = (last: object) => {
+      const child = createMachine({
+        initial: 'busy',
+        states: { busy: { after: { 100: 'last' } }, last },
+      });
+      const open = { ...start(child), on: { 'xstate.done.actor.job': 'sent' } };
+      return createMachine({ initial: 'open', states: { open, sent: {} } } as never);
+    };
+
+    it('runs', () => {
+      expect(checkChart(parentOf({ type: 'final' }), { canReach }).ok).toBe(true);
+      expect(checkChart(parentOf({}), { canReach }).counterexample?.property).toBe('Sent');
+    });
+
+    it('is a doubt if it must not run', () => {
+      const { doubts } = checkChart(parentOf({}), { canReach, children: false });
+      expect(doubts.map(({ name }) => name)).toEqual(['not-modelled:job']);
+    });
+  });
+
+  it('checks each input of a list, and counts the transitions that any of them takes', () => {
+    const machine = createMachine({
+      context: ({ input }) => ({ size: input }),
+      initial: 'open',
+      states: {
+        open: {
+          on: {
+            go: [
+              { guard: ({ context }) => context.size === 0, target: 'sent' },
+              { guard: ({ context }) => context.size === 1, target: 'sent' },
+            ],
+          },
+        },
+        sent: {},
+      },
+    });
+    expect(checkChart(machine, { canReach, input: 0 }).ok).toBe(false);
+    expect(checkChart(machine, { canReach, input: [0, 1] })).toMatchObject({ ok: true, states: 4 });
+    expect(checkChart(machine, { canReach, input: [0, 1, 2] }).counterexample).toMatchObject({
+      input: 2,
+      message: 'Sent is out of reach at the beginning, with the input 2',
+    });
+    expect(() => checkChart(machine, { canReach, input: [] })).toThrow('the list is empty');
+  });
+
+  it('stops before its limit if the states are large', slow, () => {
+    const machine = createMachine({
+      context: { count: 0, text: 'x'.repeat(1_000_000) },
+      on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+    });
+    const { states, doubts } = checkChart(machine, { invariants: { Any: () => true } });
+    expect(states).toBeLessThan(100);
+    expect(doubts.map(({ name }) => name)).toEqual(['limit']);
   });
 });

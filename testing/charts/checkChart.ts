@@ -2,32 +2,33 @@
  * Explicit-state model checking of a chart with its context, without a program. An invariant must
  * hold in every reachable state (AG p in CTL), and a goal must stay reachable from each (AG EF p).
  *
- * The search takes the chart's transitions. Guards and assigners are taken to be pure, and side
- * effects do not run. audit/auditedModel.ts defines "complete".
+ * The search takes the transitions of the chart and of its child machines. Plain actions and other
+ * actors do not run. audit/auditedModel.ts defines "complete".
  *
  * Invariant: without `abstract`, a counterexample is a run of those transitions, even if the search
  * is incomplete. A state that was not explored therefore counts as able to reach every goal.
  */
 
-import {
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  type AnyStateNode,
-  type EventFromLogic,
-  type EventObject,
-  isMachineSnapshot,
-  type SnapshotFrom,
-  type StateValue,
+import type {
+  AnyStateMachine,
+  AnyStateNode,
+  EventFromLogic,
+  EventObject,
+  InputFrom,
+  SnapshotFrom,
 } from 'xstate';
 import { statesIn } from '../../machines/xstate/stateNodes.js';
 import { activeStateNodes } from '../../machines/xstate/xstateInternals.js';
 import { withVirtualGlobals } from '../../properties/protocols/virtualGlobals.js';
+import { assertConditions } from '../../properties/search/conditions.js';
 import {
   assertTestOptions,
-  namesText,
+  type Doubt,
+  Doubts,
+  doubtLines,
   type OptionNames,
-  Warnings,
-} from '../../properties/search/warnings.js';
+  undecidedText,
+} from '../../properties/search/doubts.js';
 import { AuditedModel } from './audit/auditedModel.js';
 import {
   agreesAtExtremes,
@@ -39,33 +40,36 @@ import { type SupplyDelays, withMissingDelays } from './audit/missingDelays.js';
 import { scheduleOf, timesThatMiss, type Zone } from './audit/zones.js';
 import { CoverageCounter } from './coverage.js';
 import type { Edge, PathStep, SearchPath } from './explore.js';
-import { eventsText, messageOf } from './formatState.js';
+import { jsonText } from './formatState.js';
 import { hasChildMachine } from './model/childActors.js';
 import { type ModelState, transitionsOf } from './model/model.js';
 import { ModelPlatform } from './model/modelPlatform.js';
 import {
+  eventNameOf,
   type ModelSearch,
   type SearchOptions,
   searchModel,
   searchOptionNames,
 } from './modelSearch.js';
-import { auditStateName } from './stateHandlers.js';
+import { type Conditions, holdsAfter, whenText } from './pathConditions.js';
 import type { TestEvent } from './systemUnderTest.js';
-
-type Conditions<M extends AnyStateMachine> = Readonly<
-  Record<string, (snapshot: SnapshotFrom<M>) => boolean>
->;
 
 /** The options of {@link checkChart}. */
 export interface CheckChartOptions<
   M extends AnyStateMachine,
   E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
-> extends SearchOptions<M, E> {
+> extends Omit<SearchOptions<M, E>, 'input' | 'children'> {
+  /** The machine's input, or a list of inputs, each of which is checked. */
+  readonly input?: InputFrom<M> | readonly InputFrom<M>[];
+  /** Whether child machines run (default true). With false, each of them is a doubt. */
+  readonly children?: boolean;
   /** Conditions by name. Each must be true in every reachable state. */
   readonly invariants?: Conditions<M>;
   /** Goals by name. From every reachable state, some events must lead to each of them. */
   readonly canReach?: Conditions<M>;
-  /** Maximum number of states to visit (default 10,000, or 500 with `children`). */
+  /**
+   * Maximum number of states to visit for each input (default 10,000, or 500 with child machines).
+   */
   readonly limit?: number;
   /** The transitions that cannot be taken, as a map from transition name to the reason. */
   readonly unreachable?: Readonly<Record<string, string>>;
@@ -75,6 +79,8 @@ export interface Counterexample<M extends AnyStateMachine> {
   /** The name of the invariant that is false, or of the goal that is out of reach. */
   readonly property: string;
   readonly message: string;
+  /** The input with which the machine starts. */
+  readonly input: InputFrom<M> | undefined;
   /** The events from the initial state, in the form that `testEvents` replays. */
   readonly events: readonly EventObject[];
   readonly snapshot: SnapshotFrom<M>;
@@ -85,20 +91,17 @@ export interface Counterexample<M extends AnyStateMachine> {
 }
 
 export interface ChartVerdict<M extends AnyStateMachine> {
-  /** True if no run of the chart's transitions, with the given events, violates a condition. */
+  /** True if no run violates a condition, and no doubt is open. */
   readonly ok: boolean;
-  /** Whether the search visited every state that the events can reach. `warnings` says why not. */
+  /** The verdict in words: the counterexample, and the doubts. */
+  readonly message: string;
+  /** Whether the search visited every state that the events can reach. */
   readonly isComplete: boolean;
   readonly states: number;
   /** The shortest counterexample of any property. */
   readonly counterexample: Counterexample<M> | undefined;
-  readonly warnings: readonly string[];
-  /**
-   * What the verdict takes for granted. It names each action, actor and delay that did not run or
-   * has no implementation, each opaque value, and each of the chart's own events that needs an
-   * outside sender. Absent if there is nothing.
-   */
-  readonly assumptions?: readonly string[];
+  /** The doubts that `waive` lacks. Without a counterexample, they leave the check undecided. */
+  readonly doubts: readonly Doubt[];
 }
 
 /** A path to a state in which `condition` is false. */
@@ -120,7 +123,7 @@ const optionNames: OptionNames<CheckChartOptions<AnyStateMachine>> = {
 
 /**
  * Checks invariants, and goals that must always stay reachable, in every state of a machine.
- * Returns a counterexample instead of throwing, so assert on `ok`.
+ * Returns its verdict instead of throwing, so assert on `ok`.
  *
  * @example
  * ```ts
@@ -133,7 +136,6 @@ const optionNames: OptionNames<CheckChartOptions<AnyStateMachine>> = {
  * });
  * const { counterexample } = checkChart(order, {
  *   canReach: { Paid: (snapshot) => snapshot.matches('paid') },
- *   strict: true,
  * });
  * console.log(counterexample?.message); // Paid is out of reach after hold
  * ```
@@ -142,62 +144,94 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   machine: M,
   options: CheckChartOptions<NoInfer<M>, E>,
 ): ChartVerdict<M> {
-  return withVirtualGlobals(undefined, () =>
-    withMissingDelays((supplyDelays) => verdictOf(machine, options as never, supplyDelays)),
+  assertTestOptions('checkChart', options, optionNames);
+  const { invariants, canReach, input } = options;
+  assertConditions({ invariants, canReach });
+  if (Object.keys({ ...invariants, ...canReach }).length === 0)
+    throw new TypeError('name a condition, as in { invariants: { Name: (snapshot) => … } }');
+  const inputs: readonly unknown[] = Array.isArray(input) ? input : [input];
+  if (inputs.length === 0)
+    throw new RangeError('input: the list is empty; to pass an array as the input, write [array]');
+  const results = withVirtualGlobals(undefined, () =>
+    withMissingDelays((supplyDelays) =>
+      inputs.map((own) => {
+        const ownOptions = { ...options, input: own } as InputOptions;
+        // A spawned machine shows only in a step, and a model without children is much faster.
+        return (
+          checkInput(machine, ownOptions, supplyDelays) ??
+          checkInput(machine, { ...ownOptions, children: true }, supplyDelays)!
+        );
+      }),
+    ),
   );
+  // A transition, or a listed event, counts as reached if any input reaches it.
+  const isOpen = ({ name }: Doubt): boolean => !results.some(({ reached }) => reached.has(name));
+  const found = results.flatMap(({ doubts }) => doubts).filter(isOpen);
+  const doubts = [...new Map(found.map((doubt) => [doubt.name + doubt.message, doubt])).values()];
+  const [shortest] = results
+    .flatMap(({ counterexample }) => counterexample ?? [])
+    .sort((a, b) => a.events.length - b.events.length);
+  const counterexample =
+    shortest && inputs.length > 1
+      ? { ...shortest, message: `${shortest.message}, with the input ${jsonText(shortest.input)}` }
+      : shortest;
+  return {
+    ok: counterexample === undefined && doubts.length === 0,
+    message: verdictText(counterexample, doubts),
+    isComplete: results.every(({ isComplete }) => isComplete),
+    states: results.reduce((sum, { states }) => sum + states, 0),
+    counterexample,
+    doubts,
+  };
 }
 
-function verdictOf(
+function verdictText(
+  counterexample: Counterexample<any> | undefined,
+  doubts: readonly Doubt[],
+): string {
+  if (counterexample !== undefined)
+    return [counterexample.message, ...doubtLines(doubts)].join('\n');
+  return doubts.length > 0 ? undecidedText(doubts) : 'The check passes.';
+}
+
+type InputOptions = CheckChartOptions<AnyStateMachine> & SearchOptions<AnyStateMachine>;
+
+interface InputResult extends Omit<ChartVerdict<any>, 'ok' | 'message'> {
+  /** The names of the `unreached` doubts that this input dispels. */
+  readonly reached: ReadonlySet<string>;
+}
+
+/** Checks the machine with one input. Returns undefined if it has met a child machine to run. */
+function checkInput(
   machine: AnyStateMachine,
-  options: CheckChartOptions<AnyStateMachine>,
+  options: InputOptions,
   supplyDelays: SupplyDelays,
-): ChartVerdict<any> {
-  assertTestOptions('checkChart', options, optionNames);
-  const warnings = new Warnings(options);
+): InputResult | undefined {
+  const doubts = new Doubts(options);
   const {
     invariants = {},
     canReach = {},
-    unreachable = {},
     limit = options.children === true ? 500 : 10_000,
   } = options;
-  if (
-    typeof invariants !== 'object' ||
-    typeof canReach !== 'object' ||
-    Object.keys({ ...invariants, ...canReach }).length === 0
-  )
-    throw new TypeError('name a condition, as in { invariants: { Name: (snapshot) => … } }');
-  const model = new AuditedModel(machine, options, supplyDelays);
-  const { assumptions, sources } = model;
-  const explored = searchModel(machine, { ...options, limit }, warnings, model);
+  const model = new AuditedModel(machine, options, supplyDelays, doubts);
+  const { internalEvents, sources } = model;
+  const explored = searchModel(machine, { ...options, limit }, doubts, model);
+  if (model.needsChildren) return undefined;
   const { graph, shortestPaths, isTruncated, inferred, search, states } = explored;
   // Under an abstraction, an edge can end in another state than the one that stands for its key.
   const arrivals = [...shortestPaths].map(([target, path]) => ({ target, path }));
   for (const edges of graph.values()) for (const edge of edges) arrivals.push(edge);
-  if (model.hasOverlap) assumptions.messages.add('timers expire on time, and a step takes no time');
-  for (const { state } of shortestPaths.values()) {
-    model.checkUnchanged(state);
-    if (options.abstract === undefined)
-      for (const { context } of [state.snapshot, ...(state.children ?? [])])
-        assumptions.onContext(context);
-    assumptions.onChildren(state.pending, state.children?.map((child) => child.machine) ?? []);
-  }
-  const addChanceGap = (source: string): unknown =>
-    model.gaps.add(
+  for (const { state } of shortestPaths.values()) model.checkUnchanged(state);
+  const addChanceGap = (source: string): void =>
+    model.addGap(
+      'chance',
       `the chart reads ${source}, which the search does not vary; pass it in an event`,
     );
   const platform = new ModelPlatform({ onRead: addChanceGap });
-  const stateNames = statesIn(machine.root).map(({ path }) => path.join('.'));
-  const arrivalsWhere = (property: string, condition: Condition, result: boolean) => {
-    const names = new Set<string>();
-    const found = platform.runStep(0, () =>
-      arrivals.filter(({ path }) => holds(property, condition, path, names) === result),
+  const arrivalsWhere = (property: string, condition: Condition, result: boolean) =>
+    platform.runStep(0, () =>
+      arrivals.filter(({ path }) => holdsAfter(path, property, condition) === result),
     );
-    // A goal that several charts share may name alternatives, of which each chart has only some.
-    const hasAlternative = result && [...names].some((name) => stateNames.includes(name));
-    if (!hasAlternative)
-      for (const name of names) auditStateName(machine, property, name, warnings);
-    return found;
-  };
   const violations = Object.entries(invariants).flatMap(([property, condition]) =>
     arrivalsWhere(property, condition, false).map(({ path }) => ({
       property,
@@ -220,17 +254,13 @@ function verdictOf(
     (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, model, keyOf))
   )
     for (const source of sources) addChanceGap(source);
-  else if (model.gaps.size === 0)
-    for (const source of sources)
-      assumptions.messages.add(`no guard or condition depends on ${source}`);
-  for (const gap of model.gaps) warnings.add(gap);
-  const hasGaps = model.gaps.size + inferred.gaps.size > 0;
+  const isComplete = !isTruncated && !model.hasGap && inferred.gaps.size === 0;
   const open = [
     ...arrivals.map(({ target }) => target).filter((key) => !graph.has(key)),
     ...[...shortestPaths]
       .filter(
         ([, path]) =>
-          model.untriedTypes.has(path.state) || (model.gaps.size > 0 && mayLackSuccessor(path)),
+          model.untriedTypes.has(path.state) || (model.hasGap && mayLackSuccessor(path)),
       )
       .map(([key]) => key),
   ];
@@ -240,19 +270,31 @@ function verdictOf(
     const found =
       model.hasOverlap && certain.length === 0 ? timesThatMiss(explored, ends) : certain;
     if (found === undefined)
-      assumptions.messages.add(`${goal.property} is in reach at any time, if it is at some time`);
+      doubts.add(
+        'limit',
+        `the timers have too many combinations to tell whether ${goal.property} stays in reach; ` +
+          'shorten their delays',
+        goal.property,
+      );
     return (found ?? []).map((end) => ({ ...goal, ...end, problem: 'is out of reach' as const }));
   });
   const candidates: Failure[] = [...violations, ...deadEnds].sort(
     (a, b) => a.path.length - b.path.length,
   );
   const isReal = ({ path, condition }: Failure): boolean =>
-    model.gaps.size === 0 || (!model.isUntrusted && recursWithOtherSeeds(subject, path, condition));
+    !model.hasGap || (!model.isUntrusted && recursWithOtherSeeds(subject, path, condition));
   const failure = candidates.slice(0, candidatesMax).find(isReal);
   if (failure === undefined && candidates.length > 0)
-    warnings.add(`in the model, but perhaps not in a real actor, ${failureText(candidates[0]!)}`);
+    doubts.add(
+      'not-modelled',
+      `in the model, but perhaps not in a real actor, ${failureText(candidates[0]!)}`,
+      candidates[0]!.property,
+    );
+  // A function returns exactly the events that come from outside.
   const isInternal = ({ event, isTimer }: PathStep): boolean =>
-    isTimer !== true && assumptions.internalTypes.has(event.type);
+    typeof options.events !== 'function' &&
+    isTimer !== true &&
+    internalEvents.types.has(event.type);
   // Which events a child was meant to send is unknown, unless the test lists all the others.
   const mayBeFromChild: StepTest = (step, before) =>
     typeof options.events !== 'function' &&
@@ -266,24 +308,24 @@ function verdictOf(
     ...needed(mayBeFromChild).filter((step) => !isInternal(step)),
   ];
   for (const { event } of sentFromOutside)
-    assumptions.messages.add(
-      `${event.type} has an outside sender, besides the chart or its children`,
+    doubts.add(
+      'outside-sender',
+      `the search sent ${event.type} from outside, but perhaps only the chart or a child ` +
+        'sends it; make `events` a function that returns the events from outside',
+      event.type,
     );
-  const taken = new Set<string>();
-  for (const { path } of arrivals) for (const name of path.state.lines) taken.add(name);
-  const untaken = search.model.lines.filter(
-    (name) => !taken.has(name) && !Object.hasOwn(unreachable, name),
-  );
-  if (untaken.length > 0) warnings.add(`these transitions were never taken: ${namesText(untaken)}`);
-  if (failure === undefined) warnings.assertNone();
-  const isComplete = !isTruncated && !hasGaps;
+  const reached = new Set<string>();
+  for (const { path } of arrivals) for (const name of path.state.lines) reached.add(name);
+  const untaken = search.model.lines.filter((name) => !reached.has(name));
+  doubts.addUnreached('transition', untaken, options.unreachable);
+  for (const { path } of arrivals)
+    if (path.last !== undefined) reached.add(eventNameOf(path.last.event));
   return {
-    ok: isComplete && failure === undefined,
     isComplete,
     states,
-    counterexample: failure && counterexampleOf(failure, model.lines),
-    warnings: warnings.messages,
-    ...(assumptions.messages.size > 0 && { assumptions: [...assumptions.messages] }),
+    counterexample: failure && counterexampleOf(failure, model.lines, options.input),
+    doubts: doubts.open,
+    reached: new Set([...reached].map((name) => `unreached:${name}`)),
   };
 }
 
@@ -319,40 +361,6 @@ function statesAround(target: AnyStateNode): AnyStateNode[] {
 
 function failureText({ property, problem, path }: Failure): string {
   return `${property} ${problem} ${whenText(path)}`;
-}
-
-function whenText({ steps }: SearchPath): string {
-  return steps.length === 0
-    ? 'at the beginning'
-    : `after ${eventsText(steps.map(({ event }) => event))}`;
-}
-
-/** Evaluates a condition, and adds the states that it asks for with `matches` to `asked`. */
-function holds(name: string, condition: Condition, path: SearchPath, asked: Set<string>): boolean {
-  const { snapshot } = path.state;
-  const matches: AnyMachineSnapshot['matches'] = (value: StateValue) => {
-    if (!isMachineSnapshot(value)) for (const state of namesIn(value)) asked.add(state);
-    return snapshot.matches(value);
-  };
-  let result: unknown;
-  try {
-    result = condition({ ...snapshot, matches });
-  } catch (cause) {
-    throw new Error(`${name} threw ${whenText(path)}: ${messageOf(cause)}`, { cause });
-  }
-  if (typeof result === 'boolean') return result;
-  throw new TypeError(
-    `${name} must return a boolean, but returned ${String(result)} ${whenText(path)}`,
-  );
-}
-
-/** Returns the states of a state value, as in `cart.empty`. */
-function namesIn(value: StateValue | undefined): string[] {
-  if (typeof value === 'string') return [value];
-  return Object.entries(value ?? {}).flatMap(([key, inner]) => {
-    const names = namesIn(inner);
-    return names.length === 0 ? [key] : names.map((name) => `${key}.${name}`);
-  });
 }
 
 type StepTest = (step: PathStep, before: ModelState) => boolean;
@@ -393,6 +401,7 @@ function statesThatMiss(
 function counterexampleOf(
   failure: Failure,
   transitionNames: readonly string[],
+  input: unknown,
 ): Counterexample<any> {
   const { property, path } = failure;
   const { initial, steps } = path;
@@ -402,6 +411,7 @@ function counterexampleOf(
   return {
     property,
     message: failureText(failure),
+    input,
     events: scheduleOf(path, failure.times),
     snapshot,
     transitions: counter.result(transitionNames, 0, true).transitions,

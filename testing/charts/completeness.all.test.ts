@@ -20,7 +20,6 @@ import { checkChart } from './checkChart.js';
 import { testEvents } from './replay.js';
 
 const canReach = { Sent: ({ value }: { value: unknown }) => value === 'sent' };
-const onWarning = () => {};
 
 describe('a complete search', () => {
   const src = fromPromise(async () => {});
@@ -47,39 +46,39 @@ describe('a complete search', () => {
     const machine = createMachine({ context: { cart: [] }, initial: 'open', states } as never);
     const Open = ({ value }: { value: unknown }) => value === 'open';
     for (const conditions of [{ invariants: { Open } }, { canReach: { Open } }])
-      expect(checkChart(machine, { ...conditions, onWarning })).toMatchObject({
+      expect(checkChart(machine, { ...conditions })).toMatchObject({
         isComplete: false,
         counterexample: { events: [{ type: 'go' }] },
       });
   });
 
-  it('only warns of a failure of a chart that changes its context in place', () => {
+  it('has only a doubt about a failure of a chart that changes its context in place', () => {
     const open = guarded(({ context }) => context.list.push(1) > 1);
-    const verdict = checkChart(chart(open, { list: [] }), { invariants, onWarning });
+    const verdict = checkChart(chart(open, { list: [] }), { invariants });
     expect(verdict).toMatchObject({ ok: false, counterexample: undefined });
-    expect(verdict.warnings.join()).toContain('real actor, Unsent does not hold after go');
+    expect(verdict.message).toContain('real actor, Unsent does not hold after go');
   });
 
   it('accepts a value that does not repeat if `abstract` leaves it out', () => {
     const machine = chart(acting(assign({ id: () => randomUUID() })));
     const abstract = ({ value }: any) => value;
-    expect(checkChart(machine, { canReach, abstract, strict: true }).ok).toBe(true);
+    expect(checkChart(machine, { canReach, abstract }).ok).toBe(true);
   });
 
   it.each([({ context }: any) => !(context.roll > 0.999), () => Date.now() > 0])(
     'is impossible if a condition depends on chance (%#)',
     (Holds) => {
       const machine = chart(acting(assign({ roll: () => Math.random() })));
-      expect(checkChart(machine, { invariants: { Holds }, onWarning }).isComplete).toBe(false);
+      expect(checkChart(machine, { invariants: { Holds } }).isComplete).toBe(false);
     },
   );
 
   describe('names an outside sender', () => {
     const go = { type: 'go' };
     const sendersOf = (open: object, options: object) =>
-      (checkChart(chart(open), { ...options, onWarning }).assumptions ?? [])
-        .filter((text) => text.includes('outside sender'))
-        .map((text) => text.split(' ')[0]);
+      checkChart(chart(open), options)
+        .doubts.filter(({ name }) => name.startsWith('outside-sender:'))
+        .map(({ name }) => name.split(':')[1]);
     const parent = (onDone: unknown, onError: unknown) => {
       const invoke = { id: 'job', src, onDone: { actions: onDone }, onError: { actions: onError } };
       return { invoke: { src: createMachine({ invoke } as never) }, on: { go: 'sent' } };
@@ -107,7 +106,7 @@ describe('a complete search', () => {
 
     it('for the event of a child that does not run', () => {
       for (const report of [sendParent(go), sendParent(() => go)])
-        expect(sendersOf(parent(report, []), { canReach })).toEqual(['go']);
+        expect(sendersOf(parent(report, []), { canReach, children: false })).toEqual(['go']);
     });
 
     it('for a raised event that a goal or a counterexample needs', () => {
@@ -137,7 +136,7 @@ describe('a complete search', () => {
 
   it('shows a listed event without a transition to an `always` guard', () => {
     const machine = chart({ always: guarded(({ event }) => event.type === 'other').on.go });
-    const options = { canReach, strict: true };
+    const options = { canReach };
     expect(checkChart(machine, { ...options, events: [{ type: 'other' }] }).ok).toBe(true);
   });
 
@@ -159,8 +158,8 @@ describe('a complete search', () => {
       initial: 'open',
       states: { open, sent: { on: { look } } },
     } as never);
-    expect(() => checkChart(machine, { canReach, strict: true })).toThrow('system id job');
-    expect(checkChart(machine, { canReach, strict: true, children: true }).ok).toBe(true);
+    expect(checkChart(machine, { canReach }).message).toContain('system id job');
+    expect(checkChart(machine, { canReach, children: true }).ok).toBe(true);
   });
 
   describe.each([false, true])('with children: %s', (children) => {
@@ -218,9 +217,9 @@ describe('a complete search', () => {
         },
       ],
     ])('is impossible: %s (%#)', (reason, open, context) => {
-      const options = { invariants: { Any: () => true }, children, limit: 20, onWarning };
-      const { isComplete, warnings } = checkChart(chart(open, context), options);
-      expect(warnings.join()).toContain(reason);
+      const options = { invariants: { Any: () => true }, children, limit: 20 };
+      const { isComplete, message } = checkChart(chart(open, context), options);
+      expect(message).toContain(reason);
       expect(isComplete).toBe(false);
     });
 
@@ -232,7 +231,7 @@ describe('a complete search', () => {
       const machine = chart(staying(update), () => ({ n: 0, cart: {}, since: Date.now() }));
       const verdictWith = (max: number) => {
         const Small = ({ context: { n, cart } }: any) => n + Object.keys(cart).length < max;
-        return checkChart(machine, { invariants: { Small }, children, onWarning() {} });
+        return checkChart(machine, { invariants: { Small }, children });
       };
       expect(verdictWith(20)).toMatchObject({ ok: false, isComplete: false });
       expect(verdictWith(Infinity).ok).toBe(true);
@@ -244,8 +243,8 @@ describe('a complete search', () => {
       'is impossible if chance decides on an event that no state names (%#)',
       (open) => {
         const machine = chart(open, () => ({ roll: Math.random() }));
-        const options = { invariants, children, onWarning, events: [{ type: 'a.b' }] };
-        expect(checkChart(machine, options).warnings.join()).toContain('reads a random number');
+        const options = { invariants, children, events: [{ type: 'a.b' }] };
+        expect(checkChart(machine, options).message).toContain('reads a random number');
       },
     );
 
@@ -262,7 +261,7 @@ describe('a complete search', () => {
         since: Date.now(),
       }));
       const Few = ({ context }: any) => context.n < 10;
-      expect(checkChart(machine, { invariants: { Few }, children, onWarning }).ok).toBe(false);
+      expect(checkChart(machine, { invariants: { Few }, children }).ok).toBe(false);
     });
 
     it.each<[object, object?]>([
@@ -284,7 +283,7 @@ describe('a complete search', () => {
       [{ invoke: { src, onDone: 'sent', onError: { target: 'open', reenter: true } } }],
       [{ entry: sendTo(({ self }) => self, { type: 'go' }), on: { go: 'sent' } }],
     ])('is possible for an ordinary chart (%#)', (open, context) => {
-      expect(checkChart(chart(open, context), { canReach, children, strict: true }).ok).toBe(true);
+      expect(checkChart(chart(open, context), { canReach, children }).ok).toBe(true);
     });
 
     const effect = vi.fn();
@@ -296,7 +295,6 @@ describe('a complete search', () => {
     const now = () => ({ type: 'now', at: Date.now() });
     it.each<[string, object, object?]>([
       ['the action save did not run', acting('save')],
-      ['the action book has no implementation', acting({ type: 'book' })],
       ['an inline action of (machine).open did not run', acting(() => effect())],
       [
         'an enqueued action of (machine) did not run',
@@ -305,7 +303,6 @@ describe('a complete search', () => {
       ['the actor job did not run', invoking(fromPromise(effect))],
       ['the actor job did not run', invoking(fromCallback(effect))],
       ['the actor job did not run', invoking(fromTransition(() => 0, 0))],
-      ['the actor job has no implementation', invoking('missing')],
       ['a spawned actor did not run', acting(spawnChild(fromCallback(effect)))],
       ['an actor outside the chart did not run', acting(sendTo(other, { type: 'go' }))],
       ['the machine has a parent', acting(sendParent({ type: 'go' }))],
@@ -314,13 +311,22 @@ describe('a complete search', () => {
         'no guard or condition depends on a random id',
         acting(assign({ id: () => crypto.randomUUID() })),
       ],
-      ['the events that only * matches behave alike', { on: { '*': guarded(() => true).on.go } }],
       ['an instance of Counter is opaque', acting([]), () => ({ counter: new Counter() })],
-    ])('passes, and says that %s (%#)', (assumption, open, context) => {
+    ])('passes, although %s (%#)', (_, open, context) => {
       const machine = chart(open, context).provide({ actions: { save: effect } });
-      const verdict = checkChart(machine, { canReach, children, strict: true });
-      expect(verdict).toMatchObject({ ok: true, assumptions: [assumption] });
+      const verdict = checkChart(machine, { canReach, children });
+      expect(verdict).toMatchObject({ ok: true, doubts: [] });
       expect(effect).not.toHaveBeenCalled();
+    });
+
+    it.each<[string, object]>([
+      ['no-implementation:book', acting({ type: 'book' })],
+      ['no-implementation:job', invoking('missing')],
+      ['needs-payload:*', { on: { '*': guarded(() => true).on.go } }],
+    ])('is undecided by %s', (name, open) => {
+      const verdict = checkChart(chart(open), { canReach, children });
+      expect(verdict).toMatchObject({ ok: false, doubts: [{ name }] });
+      expect(checkChart(chart(open), { canReach, children, waive: [name] }).ok).toBe(true);
     });
 
     it.each<[string, () => unknown]>([
@@ -331,11 +337,11 @@ describe('a complete search', () => {
       ['a symbol', () => Symbol('request')],
       ['a random id', () => randomUUID()],
       ['a random id', () => `request-${outside++}`],
-    ])('passes a chart that keeps storing %s (%#)', (name, create) => {
+    ])('passes a chart that keeps storing %s (%#)', (_, create) => {
       const machine = chart(staying(({ latest }) => ({ previous: latest, latest: create() })));
-      expect(checkChart(machine, { canReach, children, strict: true })).toMatchObject({
+      expect(checkChart(machine, { canReach, children })).toMatchObject({
         ok: true,
-        assumptions: [`${name} is opaque`],
+        doubts: [],
       });
     });
 
@@ -344,14 +350,14 @@ describe('a complete search', () => {
       const answer = guarded(({ context, event }) => context.id === event.id).on;
       const events = ({ context }: any) => [{ type: 'stay' }, { type: 'go', id: context.id }];
       const machine = chart({ on: { ...on, ...answer } });
-      expect(checkChart(machine, { canReach, children, events, strict: true }).ok).toBe(true);
+      expect(checkChart(machine, { canReach, children, events }).ok).toBe(true);
     });
 
     it('invents no dead end if an event must carry a random id', () => {
       const open = guarded(({ context, event }) => context.id === event.id);
       const events = ({ context }: any) => [{ type: 'go', id: context.id }];
       const machine = chart(open, () => ({ id: randomUUID() }));
-      expect(checkChart(machine, { canReach, children, events, onWarning })).toMatchObject({
+      expect(checkChart(machine, { canReach, children, events })).toMatchObject({
         ok: !children,
         counterexample: undefined,
       });
@@ -362,7 +368,8 @@ describe('a complete search', () => {
       const entry = assign({ job: ({ spawn }) => spawn(fromCallback(effect)) });
       const machine = chart({ entry, on: { go: 'sent', peek } });
       const events = () => [{ type: 'go' }];
-      expect(checkChart(machine, { canReach, children, events, onWarning }).ok).toBe(true);
+      const waive = ['unreached'];
+      expect(checkChart(machine, { canReach, children, events, waive }).ok).toBe(true);
     });
 
     it('tells opaque values apart by what a guard makes of them', () => {
@@ -426,12 +433,15 @@ describe('a complete search', () => {
       expect(verdict).toMatchObject({ ok: true, states: 4 });
     });
 
-    it('passes if `events` creates an opaque payload for each state', () => {
-      const pick = { actions: assign({ file: ({ event }) => event['file'] }) };
-      const events = () => [{ type: 'go' }, { type: 'pick', file: new Blob(['a']) }];
-      const machine = chart({ on: { go: 'sent', pick } });
-      expect(checkChart(machine, { canReach, events, children, strict: true }).ok).toBe(true);
-    });
+    it.each([() => new Blob(['a']), () => () => {}])(
+      'passes if `events` creates an opaque payload for each state (%#)',
+      (create) => {
+        const pick = { actions: assign({ file: ({ event }) => event['file'] }) };
+        const events = () => [{ type: 'go' }, { type: 'pick', file: create() }];
+        const machine = chart({ on: { go: 'sent', pick } });
+        expect(checkChart(machine, { canReach, events, children }).ok).toBe(true);
+      },
+    );
 
     it('resolves a promise that has the id of an earlier callback', () => {
       const invoke = { id: 'job', onDone: '#(machine).sent' };
@@ -440,7 +450,7 @@ describe('a complete search', () => {
         sending: { invoke: { ...invoke, src } },
       };
       const machine = chart({ initial: 'listening', states });
-      expect(checkChart(machine, { invariants, children, onWarning }).counterexample?.message).toBe(
+      expect(checkChart(machine, { invariants, children }).counterexample?.message).toBe(
         'Unsent does not hold after go → xstate.done.actor.job',
       );
     });
@@ -449,11 +459,11 @@ describe('a complete search', () => {
       ['spawnChild', spawnChild(src)],
       ['spawn', assign({ job: ({ spawn }) => spawn(src) })],
     ])('a promise of %s without an id', (_, start) => {
-      const options = { invariants: { Alive }, children, strict: true };
+      const options = { invariants: { Alive }, children };
 
       it('is rejected, even behind another actor without an id', () => {
         const machine = chart(acting([start, spawnChild(fromCallback(effect))]));
-        expect(checkChart(machine, { canReach, children, strict: true }).ok).toBe(true);
+        expect(checkChart(machine, { canReach, children }).ok).toBe(true);
         expect(checkChart(machine, options).counterexample?.message).toBe(
           'Alive does not hold after go → xstate.error.actor.(spawned 1)',
         );
@@ -478,7 +488,9 @@ describe('a complete search', () => {
             invariants: { Few: ({ context }: any) => context.n < max },
           }).ok;
         expect([2, 3].map(staysBelow)).toEqual([false, true]);
-        expect(() => checkChart(machine, { ...options, invariants })).toThrow('needs a payload');
+        expect(checkChart(machine, { ...options, invariants }).message).toContain(
+          'needs a payload',
+        );
       });
     });
 
@@ -519,7 +531,7 @@ describe('a complete search', () => {
     });
 
     it('is not needed for a counterexample, unless that depends on the stopped clock', () => {
-      const options = { invariants, children, onWarning };
+      const options = { invariants, children };
       const stamp = () => ({ at: Date.now() });
       expect(checkChart(chart(acting(assign(stamp))), options).counterexample).toBeDefined();
       const { go } = guarded(({ context }) => Date.now() - context.at < 50).on;

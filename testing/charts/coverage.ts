@@ -21,8 +21,6 @@ export interface Coverage {
   readonly pairs?: { readonly taken: number; readonly total: number };
   /** What `stepsMax` left out, if anything: the steps, and the paths by kind. Replaces `pairs`. */
   readonly omitted?: { readonly steps: number; readonly paths: Readonly<Record<string, number>> };
-  /** What could not be tested, such as a listed event that no state can receive. */
-  readonly warnings?: readonly string[];
 }
 
 export class CoverageCounter {
@@ -58,17 +56,7 @@ export class CoverageCounter {
 
 /** Formats coverage: a summary line, then one line for each thing that was not tested. */
 export function coverageText(coverage: Omit<Coverage, 'transitions'>): string {
-  const {
-    paths,
-    events,
-    states,
-    isWhole,
-    lines,
-    untaken,
-    pairs,
-    omitted,
-    warnings = [],
-  } = coverage;
+  const { paths, events, states, isWhole, lines, untaken, pairs, omitted } = coverage;
   const total = Object.keys(lines).length;
   const takenText = `${total - untaken.length} of ${total} transitions taken`;
   const suffix = isWhole ? '' : ', and there are more';
@@ -78,7 +66,6 @@ export function coverageText(coverage: Omit<Coverage, 'transitions'>): string {
     ...untaken.map((name) => `never taken: ${name}`),
     ...(pairs && pairs.taken < pairs.total ? [`${pairs.taken} of ${pairs.total} pairs taken`] : []),
     ...(omitted ? [`stepsMax left out ${omitted.steps} steps: ${kinds.join(', ')} paths`] : []),
-    ...warnings,
   ];
   return [summary, ...notes.map((note) => `- ${note}`)].join('\n');
 }

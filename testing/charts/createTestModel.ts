@@ -21,12 +21,7 @@ import {
   type TestPathResult,
 } from 'xstate/graph';
 import { withoutLoops } from '../../machines/xstate/loopDetector.js';
-import {
-  assertTestOptions,
-  namesText,
-  type WarningOptions,
-  Warnings,
-} from '../../properties/search/warnings.js';
+import { assertTestOptions, type DoubtOptions, Doubts } from '../../properties/search/doubts.js';
 import {
   type GraphOptions,
   graphOptionNames,
@@ -95,8 +90,8 @@ export const createTestMachine: typeof createMachine = createMachine;
 
 /**
  * Replaces `createTestModel` of `xstate/graph` or `@xstate/test`. The paths are those of
- * `xstate/graph`. Their tests warn of a state without a check, an event without a handler, a
- * mistyped name, a check that returns false, an ignored `meta.test`, and a state without a path.
+ * `xstate/graph`. A test is undecided if a state has no check or no path, an event has no handler,
+ * a name is mistyped, or a `meta.test` is ignored.
  *
  * @example
  * ```ts
@@ -107,7 +102,7 @@ export const createTestMachine: typeof createMachine = createMachine;
  *   initial: 'open',
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
- * for (const path of createTestModel(order, { strict: true }).getShortestPaths())
+ * for (const path of createTestModel(order).getShortestPaths())
  *   await path.test(() => ({ events: { pay() {} }, states: { open() {}, paid() {} } }));
  * ```
  */
@@ -115,14 +110,14 @@ export function createTestModel<M extends AnyStateMachine>(
   machine: M,
   options: Partial<TestModelOptions<SnapshotFrom<M>, EventFromLogic<M>, InputFrom<M>>> &
     XStateTestOptions<SnapshotFrom<M>, EventFromLogic<M>> &
-    WarningOptions & {
+    DoubtOptions & {
       /** The states that no path needs to reach, by names such as `cart.empty`, with the reason. */
       readonly unreachable?: Readonly<Record<string, string>>;
     } = {},
 ): CheckedModel<M> {
   assertTestOptions('createTestModel', options, { ...graphOptionNames, unreachable: true });
-  const warnings = new Warnings(options);
-  const audit = new EventAudit(machine, warnings);
+  const doubts = new Doubts(options);
+  const audit = new EventAudit(machine, doubts);
   const { events: given = [], unreachable = {} } = options;
   const events = (snapshot: SnapshotFrom<M>) => {
     const listed = typeof given === 'function' ? given(snapshot) : given;
@@ -143,16 +138,16 @@ export function createTestModel<M extends AnyStateMachine>(
   const testOf = (own?: Partial<typeof model.options>) => ({
     traversal: resolve(own),
     matches: (own?.stateMatcher ?? options.stateMatcher) as StateMatcher | undefined,
-    warnings: warnings.forOneTest(),
+    doubts: new Doubts(options),
     platform,
   });
   function* testState(handlers: unknown, state: any, own?: GraphOptions): Calls<void> {
     const test = testOf(own);
     yield checkState(handlers as AnyHandlers, state, test);
-    test.warnings.assertNone();
+    test.doubts.assertNone();
   }
   function* testTransition(handlers: unknown, step: any): Calls<void> {
-    const own = warnings.forOneTest();
+    const own = new Doubts(options);
     yield perform(handlers as AnyHandlers, step, own);
     own.assertNone();
   }
@@ -206,13 +201,13 @@ export function createTestModel<M extends AnyStateMachine>(
     const isWhole = name === 'getShortestPaths' || name === 'getSimplePaths';
     model[name] = (...args: any[]) => {
       const own: GraphOptions = args[isWhole ? 0 : 1] ?? {};
-      const call = warnings.forOneTest();
+      const call = new Doubts(options);
       assertTestOptions(name, own, graphOptionNames);
       if (
         own.serializeTransition !== undefined &&
         own.serializeTransition !== options.serializeTransition
       )
-        call.add('serializeTransition has no effect here; give it to createTestModel');
+        throw new RangeError('serializeTransition has no effect here; give it to createTestModel');
       if (Array.isArray(own.events)) for (const event of own.events) audit.onListed(event);
       // As in XState, a list of events is subject to no filter of the model.
       const traversal =
@@ -223,20 +218,17 @@ export function createTestModel<M extends AnyStateMachine>(
       const found = platform.runStep(0, () =>
         isWhole ? generator[name](traversal) : generator[name](args[0], traversal),
       );
-      if (found.length === 0) call.add('no path was found, so nothing is tested');
+      if (found.length === 0)
+        call.add('unchecked', 'no path was found, so nothing is tested', 'paths');
       if (isWhole && own.events === undefined && !isPartial(traversal)) {
         const names = platform
           .runStep(0, () => unreachedStates(machine, found, traversal))
           .filter(
             (state) => !Object.keys(unreachable).some((key) => `${state}.`.startsWith(`${key}.`)),
           );
-        if (names.length > 0)
-          call.add(
-            `no path reaches these states: ${namesText(names)}; ` +
-              'list payloads in `events`, or the states in `unreachable`',
-          );
+        call.addUnreached('state', names);
       }
-      warnings.assertNone();
+      doubts.assertNone();
       call.assertNone();
       return found.map((path) => extend(path, own));
     };

@@ -80,7 +80,7 @@ export interface Edge {
 export interface ExploredPaths {
   /** The edges of each explored state, by its key, in the order of `possibleMoves`. */
   readonly graph: ReadonlyMap<string, readonly Edge[]>;
-  /** The shortest path to each explored state, by its key. */
+  /** The shortest path to each state, by its key. A truncated `graph` may lack some of them. */
   readonly shortestPaths: ReadonlyMap<string, SearchPath>;
   readonly states: number;
   /** The test paths. Together they send every event in every state. None is a prefix of another. */
@@ -99,6 +99,8 @@ export interface ExploreModelOptions {
   /** Extends the key of a state by its zone. */
   readonly withZone?: ((key: string, state: ModelState) => string) | undefined;
   readonly limit: number;
+  /** Estimates the memory that a step occupies. With it, the search also bounds its memory. */
+  readonly bytesOf?: ((step: PathStep, key: string) => number) | undefined;
 }
 
 /** Returns the key that identifies a state in the search. */
@@ -108,6 +110,12 @@ export function searchKey(state: ModelState, { keyOf }: ExploreModelOptions): st
 
 /** The most variants that a search explores for each state of its limit. */
 const variantsMax = 10;
+
+/** The memory of a search with `bytesOf`, for each state of its limit, and at least. */
+const bytesPerState = 40_000;
+const bytesMin = 10_000 * bytesPerState;
+/** A search that has reached its limit goes on only while it has used less than this share. */
+const truncatedShare = 0.25;
 
 /** `onState` is called for each state, before the search asks for its events. */
 export function exploreModel(
@@ -128,7 +136,13 @@ export function exploreModel(
   const isKnown = (last: PathStep) => shortestPaths.has(stateKey(last));
   const paths: ModelPath[] = [];
   let isTruncated = false;
+  const bytesMax = Math.max(bytesMin, limit * bytesPerState);
+  let bytes = 0;
   const visit = (prefix: SearchPath, key: string): void => {
+    if (bytes > bytesMax * (isTruncated ? truncatedShare : 1)) {
+      isTruncated = true;
+      return;
+    }
     onState?.(prefix.state);
     const moves = possibleMoves(model, prefix.state, events);
     const edges: Edge[] = [];
@@ -137,6 +151,7 @@ export function exploreModel(
       const extendedPath = prefix.extendedBy(move);
       const target = stateKey(extendedPath.state);
       edges.push({ path: extendedPath, target });
+      bytes += options.bytesOf?.(extendedPath.last!, target) ?? 0;
       const repeated =
         shortestPaths.has(target) && prefix.state.zone === undefined
           ? repeatUntilNewState(model, extendedPath, move, isKnown)

@@ -1,11 +1,12 @@
 /** Faults that a test of each single transition misses, and the reports that they cause. */
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { assign, createMachine, fromPromise, spawnChild } from 'xstate';
 import { coverageText } from './coverage.js';
 import type { PathFailed } from './pathFailedError.js';
 import { paths } from './paths.js';
 import { testEvents } from './replay.js';
-import type { TestEvent } from './systemUnderTest.js';
+import { runPromiseJobs } from './requests.js';
+import type { SutTools, TestEvent } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 
 const listing =
@@ -171,14 +172,16 @@ describe('timers', () => {
     await expect(slow!.test(sut())).rejects.toThrow('it is late');
   });
 
-  it('cause a warning if the test cannot wait', async () => {
+  it('leave a test undecided if it cannot wait', async () => {
     const sut = () => {
       let state = 'open';
       const send = ({ type }: { type: string }) => type === 'look' || (state = 'expired');
       return { send, check: checking(() => state) };
     };
-    const { warnings } = await testPaths(offer, { events, sut, onWarning() {} });
-    expect(warnings).toEqual([expect.stringContaining('some deadlines were not tested')]);
+    await expect(testPaths(offer, { events, sut })).rejects.toMatchObject({
+      doubts: [{ name: 'deadlines' }],
+    });
+    await testPaths(offer, { events, sut, waive: ['deadlines'] });
   });
 });
 
@@ -208,7 +211,7 @@ describe('the result of a cancelled actor', () => {
   };
 
   it('must change nothing', async () => {
-    await testPaths(search, { events, sut: reacting(() => false), lateResults: true });
+    await testPaths(search, { events, sut: reacting(() => false) });
     const sut = reacting(() => true);
     await expect(testPaths(search, { events, sut })).rejects.toThrow(
       `cancel → ${done}: it is shown`,
@@ -216,16 +219,14 @@ describe('the result of a cancelled actor', () => {
     await testPaths(search, { events, sut, lateResults: false });
   });
 
-  it('includes errors with lateResults', async () => {
+  it('includes errors', async () => {
     const sut = reacting((type) => type === failed);
-    await expect(testPaths(search, { events, sut, lateResults: true })).rejects.toThrow(failed);
+    await expect(testPaths(search, { events, sut })).rejects.toThrow(failed);
   });
 
-  it('causes a warning if send throws, or a failure with lateResults', async () => {
+  it('fails the test if send throws', async () => {
     const sut = reacting(() => JSON.parse('no request'));
-    const { warnings } = await testPaths(search, { events, sut, onWarning() {} });
-    expect(warnings).toEqual([expect.stringContaining(`a late ${done} was not tested`)]);
-    await expect(testPaths(search, { events, sut, lateResults: true })).rejects.toThrow(done);
+    await expect(testPaths(search, { events, sut })).rejects.toThrow(done);
   });
 });
 
@@ -245,61 +246,102 @@ describe.each([
       shown: {},
     },
   });
-  const options = { children, strict: true, pairStepsMax: 0 };
-  /** A search box that wrongly shows an old response in the state `careless`. */
-  const box = (careless?: string) => () => {
-    let state = 'idle';
-    const requests: { isOpen: boolean }[] = [];
-    return {
-      send({ type, isStale }: any) {
-        if (type.startsWith('xstate.')) {
-          const settled = requests.at(isStale ? -2 : -1)!;
-          expect(settled.isOpen).toBe(true);
-          settled.isOpen = false;
-          if (state === (isStale ? careless : 'loading'))
-            state = type.includes('done') ? 'shown' : 'idle';
-        } else if (type === 'type' || state === 'waiting') {
+  const options = { children, pairStepsMax: 0 };
+  /** A search box that wrongly takes an old output or error in the state `careless`. */
+  const box =
+    (careless?: string, outcome = 'output') =>
+    (tools: SutTools) => {
+      let [state, latest] = ['idle', 0];
+      const load = async (number: number) => {
+        const own = await tools.request('load').then(
+          () => 'output',
+          () => 'error',
+        );
+        const isCurrent = number === latest && state === 'loading';
+        if (isCurrent || (state === careless && own === outcome))
+          state = own === 'output' ? 'shown' : 'idle';
+      };
+      return {
+        send({ type }: { type: string }) {
+          if (type !== 'type' && !(type === 'submit' && state === 'waiting')) return;
           state = type === 'type' ? target : 'loading';
-          if (state === 'loading') requests.push({ isOpen: true });
-        }
-      },
-      check: checking(() => state),
+          if (state === 'loading') void load(++latest);
+        },
+        check: checking(() => state),
+      };
     };
-  };
 
-  it.each(['loading', 'idle'])('is found in %s, and replays', async (careless) => {
-    const sut = box(careless);
-    const failure = await testPaths(search, { ...options, sut }).catch((error) => error);
-    expect(failure.message).toContain('load {"isStale":true}: it is shown');
+  it('passes a correct system', () => testPaths(search, { ...options, sut: box() }));
+
+  it.each([
+    ['output', 'loading'],
+    ['output', 'idle'],
+    ['error', 'loading'],
+    ['error', 'shown'],
+  ])('is found as an %s in %s, and replays', async (outcome, careless) => {
+    const sut = box(careless, outcome);
+    const failure = await failureOf(testPaths(search, { ...options, sut }));
+    expect(failure.message).toContain('load {"isStale":true}: it is');
     const replay = { children, events: failure.replay };
-    await expect(testEvents(search, { ...replay, sut })).rejects.toThrow('it is shown');
+    await expect(testEvents(search, { ...replay, sut })).rejects.toThrow('{"isStale":true}: it is');
     await testEvents(search, { ...replay, sut: box() });
-    await testPaths(search, { ...options, sut: box(), lateResults: true });
   });
 
-  it('does not fail a test that settles only the latest request', async () => {
-    const errors: unknown[] = [];
+  it('leaves a test undecided that settles only the latest request itself', async () => {
     const sut = () => {
-      const system = box()();
-      // A result without an open request would make a test of a page wait forever.
-      const send = (event: object) => {
-        try {
-          system.send({ ...event });
-        } catch (error) {
-          errors.push(error);
-        }
+      let settle = { resolve(_: unknown) {}, reject() {} };
+      const system = box()({
+        request: () => new Promise<any>((resolve, reject) => (settle = { resolve, reject })),
+      });
+      const send = (event: { type: string }) => {
+        if (event.type.includes('.done.')) settle.resolve(undefined);
+        if (event.type.includes('.error.')) settle.reject();
+        system.send(event);
+        return runPromiseJobs();
       };
       return { ...system, send };
     };
-    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    await testPaths(search, { ...options, sut });
-    await testPaths(search, { ...options, sut: box(), lateResults: true });
-    const notes = () => warn.mock.calls.filter(([text]) => text.includes('`event.isStale`'));
-    expect(notes()).toEqual([]);
-    await testPaths(search, { ...options, sut, lateResults: true });
-    expect(notes()).toHaveLength(1);
-    expect(errors).toEqual([]);
+    await expect(testPaths(search, { ...options, sut })).rejects.toMatchObject({
+      doubts: [{ name: 'stale-result:load' }],
+    });
+    await testPaths(search, { ...options, sut, waive: ['stale-result:load'] });
+  });
+});
+
+describe('a request', () => {
+  const invoke = { id: 'load', src: request, onDone: 'again', onError: 'again' };
+  const twice = createMachine({
+    initial: 'loading',
+    states: {
+      loading: { invoke },
+      again: { invoke: { ...invoke, onDone: 'end', onError: 'end' } },
+      end: {},
+    },
+  });
+  const events = [
+    { type: 'xstate.done.actor.load', output: 'found' },
+    { type: 'xstate.error.actor.load', error: 'offline' },
+  ];
+
+  it('gets the output or the error of its event, without a handler', async () => {
+    const results: string[] = [];
+    const sut = ({ request: load }: SutTools) => {
+      void load('load')
+        .then((output) => results.push(output))
+        .then(() => load('load'))
+        .catch((error) => results.push(error));
+      return { states: { '*'() {} } };
+    };
+    await testEvents(twice, { events, sut });
+    expect(results).toEqual(['found', 'offline']);
+  });
+
+  it('must be pending when the chart gets its result', async () => {
+    const sut = ({ request: load }: SutTools) => {
+      void load('load');
+      return idleSut();
+    };
+    await expect(testEvents(twice, { events, sut })).rejects.toThrow('no pending request load');
   });
 });
 
@@ -342,21 +384,22 @@ describe('generated paths', () => {
   );
 
   it('report a truncated search and an event that is never sent', () => {
-    const warnings: string[] = [];
     const events = listing('coin', 'xstate.done.actor.typo');
-    paths(turnstile, { events, limit: 1, onWarning: (message) => warnings.push(message) });
-    expect(warnings).toEqual([
-      'xstate.done.actor.typo was never sent, because no explored state can receive it',
-      'the search stopped at 1 states; raise `limit`, or use `abstract`',
-      expect.stringContaining('open: push line 1 was never taken'),
-    ]);
+    const waive = ['unreached:xstate.done.actor.typo', 'limit', 'unreached:open: push line 1'];
+    for (const name of waive) {
+      const others = waive.filter((other) => other !== name);
+      expect(() => paths(turnstile, { events, limit: 1, waive: others })).toThrow(`[${name}]`);
+    }
+    expect(paths(turnstile, { events, limit: 1, waive })).toHaveLength(1);
   });
 
   it('have unique, short titles, also if events have cycles', () => {
     const cycle: { self?: object } = {};
     cycle.self = cycle;
     const events = () => [1, 2].map((n) => ({ type: 'coin', cycle, text: 'x'.repeat(200) + n }));
-    const titles = paths(turnstile, { events }).map(({ description }) => description);
+    const titles = paths(turnstile, { events, waive: ['unreached'] }).map(
+      ({ description }) => description,
+    );
     expect(new Set(titles).size).toBe(titles.length);
     expect(titles.filter(({ length }) => length > 110)).toEqual([]);
   });

@@ -37,7 +37,7 @@ describe('createTestModel', () => {
     ['serializeState', (state: never) => String(isSaved(state)), createGraphModel],
   ])('treats %s as its library does, for a model and for a call', (name, value, createOriginal) => {
     const option = { [name]: value };
-    const quiet = { onWarning() {} };
+    const quiet = { waive: ['unreached', 'unchecked', 'no-handler'] };
     for (const getter of ['getShortestPaths', 'getSimplePaths'] as const) {
       const expected = outcomeOf(() => createOriginal(account)[getter](option));
       expect(expected).not.toEqual(outcomeOf(() => createOriginal(account)[getter]()));
@@ -49,7 +49,7 @@ describe('createTestModel', () => {
   });
 
   it.each(['pathGenerator', 'serializeTransition', 'filtr'])('refuses %s in a call', (name) => {
-    const model = createTestModel(account, { strict: true });
+    const model = createTestModel(account);
     expect(() => model.getShortestPaths({ [name]: isSaved })).toThrow(name);
     expect(model.getShortestPaths()).toHaveLength(2);
   });
@@ -61,17 +61,16 @@ describe('createTestModel', () => {
         model.getAdjacencyList(),
         model.testPathSync(model.getShortestPaths()[0], {}),
       ]);
-    expect(resultsOf(createTestModel(account, { onWarning() {} }))).toBe(
-      resultsOf(createOldModel(account)),
-    );
+    expect(
+      resultsOf(createTestModel(account, { waive: ['unreached', 'unchecked', 'no-handler'] })),
+    ).toBe(resultsOf(createOldModel(account)));
   });
 
-  it('warns of a state without a path, unless the test asks for a part of the chart', () => {
+  it('is undecided by a state without a path, unless the test asks for a part of the chart', () => {
     const pay = { guard: ({ event }: any) => event.amount > 0, target: 'paid' };
     const order = createMachine({ initial: 'open', states: { open: { on: { pay } }, paid: {} } });
-    const pathsWith = (options: object) =>
-      createTestModel(order, { ...options, strict: true }).getShortestPaths();
-    expect(() => pathsWith({})).toThrow('no path reaches these states: paid');
+    const pathsWith = (options: object) => createTestModel(order, options).getShortestPaths();
+    expect(() => pathsWith({})).toThrow('[unreached:paid]');
     expect(pathsWith({ events: [{ type: 'pay', amount: 1 }] })).toHaveLength(1);
     expect(pathsWith({ unreachable: { paid: 'tested elsewhere' } })).toHaveLength(1);
     expect(pathsWith({ stopWhen: () => true })).toHaveLength(1);

@@ -3,7 +3,7 @@
 import { type AnyMachineSnapshot, type EventObject, transition } from 'xstate';
 import type { TestModelOptions } from 'xstate/graph';
 import { withoutLoops } from '../../machines/xstate/loopDetector.js';
-import type { Warnings } from '../../properties/search/warnings.js';
+import type { Doubts } from '../../properties/search/doubts.js';
 import { runChecks } from './adaptSystem.js';
 import { keyText, messageOf } from './formatState.js';
 import type { ModelPlatform } from './model/modelPlatform.js';
@@ -30,7 +30,7 @@ export interface GraphTest {
   readonly traversal: Partial<TestModelOptions<any, any, unknown>>;
   readonly matches: StateMatcher | undefined;
   readonly platform: ModelPlatform;
-  readonly warnings: Warnings;
+  readonly doubts: Doubts;
 }
 
 /** Yields the result of each call of the user's code, and receives it once it has settled. */
@@ -56,18 +56,18 @@ export function awaitNone<T>(calls: Calls<T>): T {
 export function checkState(
   handlers: AnyHandlers,
   state: AnyMachineSnapshot,
-  { matches, warnings }: Pick<GraphTest, 'matches' | 'warnings'>,
+  { matches, doubts }: Pick<GraphTest, 'matches' | 'doubts'>,
 ): unknown {
   // A custom matcher gives the keys of `states` another meaning.
-  auditHandlers(state.machine, matches ? { events: handlers.events } : handlers, warnings);
-  return runChecks(checksOf(handlers, state, warnings, matches), warnings);
+  auditHandlers(state.machine, matches ? { events: handlers.events } : handlers, doubts);
+  return runChecks(checksOf(handlers, state, doubts, matches));
 }
 
 /** Tests a path on handlers, or on a function that returns the handlers of a fresh system. */
 export function* testGraphPath(test: GraphTest, system: unknown): Calls<void> {
   const failure = yield* replay(test, system);
-  // A warning, such as that of a missing handler, may be the cause of the failure.
-  test.warnings.assertNone();
+  // A doubt, such as that of a missing handler, may be the cause of the failure.
+  test.doubts.assertNone();
   if (failure === undefined) return;
   if (typeof system !== 'function') throw withShrinkingHint(failure);
   const initial = test.steps[0]!;
@@ -97,7 +97,7 @@ function* replay(test: GraphTest, system: unknown): Calls<PathFailed | undefined
   let failure: PathFailed | undefined;
   for (const [index, step] of test.steps.entries()) {
     try {
-      yield perform(handlers, step, test.warnings);
+      yield perform(handlers, step, test.doubts);
       yield checkState(handlers, step.state, test);
     } catch (cause) {
       const events = test.steps.slice(1, index + 1).map(({ event }) => event);

@@ -14,9 +14,9 @@ import {
   activeStateNodes,
   parseBuiltInEvent,
 } from '../../machines/xstate/xstateInternals.js';
+import { type Doubts, type OptionNames, suggestion } from '../../properties/search/doubts.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/search/eventDescriptors.js';
-import { type OptionNames, suggestion, type Warnings } from '../../properties/search/warnings.js';
-import type { AuditedModel, AuditedState } from './audit/auditedModel.js';
+import { type AuditedModel, type AuditedState, bytesOfStep } from './audit/auditedModel.js';
 import { InferredEvents } from './audit/inferredEvents.js';
 import { zoneKeys } from './audit/zones.js';
 import { type ExploredPaths, type ExploreModelOptions, exploreModel } from './explore.js';
@@ -67,11 +67,11 @@ export interface ModelSearch extends ExploredPaths {
   readonly inferred: InferredEvents;
 }
 
-/** Explores a machine, and warns of what the search leaves out. A proof passes `audited`. */
+/** Explores a machine, and adds doubts for what the search leaves out. A proof passes `audited`. */
 export function searchModel(
   machine: AnyStateMachine,
   options: AnySearchOptions & { readonly unreachable?: object },
-  warnings: Warnings,
+  doubts: Doubts,
   audited?: AuditedModel,
 ): ModelSearch {
   const { limit = 500, events: given = [] } = options;
@@ -79,7 +79,7 @@ export function searchModel(
     throw new RangeError(`limit: ${limit} is not a positive integer`);
   const model = audited ?? createModel(machine, options);
   const inferred = new InferredEvents(model, audited);
-  const audit = new EventAudit(machine, warnings);
+  const audit = new EventAudit(machine, doubts);
   // An `always` guard also sees the events that have no transition.
   const takesAnyEvent =
     audited !== undefined &&
@@ -118,43 +118,50 @@ export function searchModel(
   };
   const keyOf =
     audited === undefined || options.abstract !== undefined
-      ? stateKeyFunction(options, warnings)
+      ? stateKeyFunction(options)
       : (state: ModelState) => (state as AuditedState).text;
   const variantOf = audited && ((state: ModelState) => (state as AuditedState).identities);
-  const search = { model, events, limit, keyOf, variantOf };
+  const search = { model, events, limit, keyOf, variantOf, bytesOf: audited && bytesOfStep };
   const onState = (state: ModelState): void => {
     const listed =
       audited !== undefined && state.pending.length > 0 ? listedIn(state.snapshot) : [];
     inferred.onState(state, decidedIn(state.snapshot, listed));
   };
-  let explored: ExploredPaths;
-  let countBefore: number;
-  do {
-    countBefore = inferred.withdrawnCount;
-    explored = exploreModel(search, onState);
-  } while (inferred.withdrawnCount > countBefore);
-  // Zones tell more states apart, which only a chart with overlapping timers needs.
-  if (audited?.hasOverlap === true)
-    explored = exploreModel({ ...search, withZone: zoneKeys() }, onState);
-  for (const message of inferred.gaps.values()) warnings.add(message);
+  // A search that has to start again is dropped first, so that only one is in memory.
+  const attempt = (): ExploredPaths | undefined => {
+    const [countBefore, hadOverlap] = [inferred.withdrawnCount, audited?.hasOverlap];
+    audited?.untriedTypes.clear();
+    // Zones tell more states apart, which only a chart with overlapping timers needs.
+    const withZone = hadOverlap === true ? zoneKeys() : undefined;
+    const found = exploreModel({ ...search, withZone }, onState);
+    return inferred.withdrawnCount === countBefore && audited?.hasOverlap === hadOverlap
+      ? found
+      : undefined;
+  };
+  let explored = attempt();
+  while (explored === undefined) explored = attempt();
+  for (const [type, message] of inferred.gaps) doubts.add('needs-payload', message, type);
   for (const edges of explored.graph.values())
     for (const { path } of edges) audit.onSent(path.last!.event);
   audit.finish();
   if (explored.isTruncated)
-    warnings.add(`the search stopped at ${limit} states; raise \`limit\`, or use \`abstract\``);
+    doubts.add(
+      'limit',
+      `the search stopped at ${explored.states} states; raise \`limit\`, or use \`abstract\``,
+    );
   return { ...explored, search, inferred };
 }
 
-/** Warns of a test's events that test nothing: mistyped ones, and those that were never sent. */
+/** Finds a test's events that test nothing: mistyped ones, and those that were never sent. */
 export class EventAudit {
   readonly #descriptors: readonly string[];
-  readonly #warnings: Warnings;
+  readonly #doubts: Doubts;
   readonly #listed = new Set<string>();
   readonly #sent = new Set<string>();
 
-  constructor(machine: AnyStateMachine, warnings: Warnings) {
+  constructor(machine: AnyStateMachine, doubts: Doubts) {
     this.#descriptors = eventDescriptorsIn(machine.root);
-    this.#warnings = warnings;
+    this.#doubts = doubts;
   }
 
   onListed(event: EventObject, takesAnyEvent = false): void {
@@ -163,8 +170,8 @@ export class EventAudit {
       throw new TypeError(
         `an event must be an object such as { type: 'pay' }, not ${JSON.stringify(event)}`,
       );
-    if (this.#listed.has(nameOf(event))) return;
-    this.#listed.add(nameOf(event));
+    if (this.#listed.has(eventNameOf(event))) return;
+    this.#listed.add(eventNameOf(event));
     if (
       takesAnyEvent ||
       type === toChildType ||
@@ -172,38 +179,47 @@ export class EventAudit {
       isDescribed(type, this.#descriptors)
     )
       return;
-    this.#warnings.add(
+    this.#doubts.add(
+      'unknown-name',
       `the machine has no transition for the event ${type}${suggestion(type, this.#descriptors)}`,
+      type,
     );
   }
 
   onSent(event: EventObject): void {
-    this.#sent.add(nameOf(event));
+    this.#sent.add(eventNameOf(event));
   }
 
   finish(): void {
     for (const name of this.#listed)
       if (!this.#sent.has(name))
-        this.#warnings.add(`${name} was never sent, because no explored state can receive it`);
+        this.#doubts.add(
+          'unreached',
+          `${name} was never sent, because no explored state can receive it`,
+          name,
+        );
   }
 }
 
-/** Names an event in a warning. The events of `toChild` share one type, so it adds the child. */
-function nameOf({ type, child }: { readonly type: string; readonly child?: unknown }): string {
+/** Names an event in a doubt. The events of `toChild` share one type, so it adds the child. */
+export function eventNameOf({
+  type,
+  child,
+}: {
+  readonly type: string;
+  readonly child?: unknown;
+}): string {
   return typeof child === 'string' ? `${type} (${child})` : type;
 }
 
 /** Returns the function that decides which states count as one. */
-function stateKeyFunction(
-  options: AnySearchOptions,
-  warnings: Warnings,
-): (state: ModelState) => string {
+function stateKeyFunction(options: AnySearchOptions): (state: ModelState) => string {
   const childText = (child: AnyMachineSnapshot) =>
     options.abstract === undefined ? stateKeyText(child) : JSON.stringify(child.value);
   const ownText = (snapshot: AnyMachineSnapshot): string => {
     const key = options.abstract?.(snapshot);
     if (String(key).includes('[object Object]'))
-      warnings.add(
+      throw new TypeError(
         '`abstract` returned "[object Object]", which merges states; use JSON.stringify',
       );
     return key ?? stateKeyText(snapshot);

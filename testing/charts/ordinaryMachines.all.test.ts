@@ -33,7 +33,7 @@ describe.each([false, true])('with children: %s, a machine', (children) => {
     const machine = toggle([sendParent({ type: 'a' }), sendParent({ type: 'b' }, { delay: 5 })], {
       invoke,
     });
-    expect(await testPaths(machine, { sut, children, strict: true })).toMatchObject({
+    expect(await testPaths(machine, { sut, children })).toMatchObject({
       states: 2,
       untaken: [],
     });
@@ -41,12 +41,18 @@ describe.each([false, true])('with children: %s, a machine', (children) => {
 
   it('has a clock that stands still, and repeatable random numbers', () => {
     const stamping = toggle(assign(() => ({ at: [Date.now(), new Date(), performance['now']()] })));
-    expect(paths(stamping, { children, strict: true }).coverage.states).toBe(3);
+    expect(paths(stamping, { children }).coverage.states).toBe(3);
     const drawnIds = () => {
       const ids = new Set<string>();
       const drawing = toggle(assign(() => ({ id: `${Math.random()} ${crypto.randomUUID()}` })));
       const abstract = ({ value, context }: any) => `${value} ${ids.add(context.id) && context.id}`;
-      paths(drawing, { children, abstract, limit: 6, pairStepsMax: 0, onWarning() {} });
+      paths(drawing, {
+        children,
+        abstract,
+        limit: 6,
+        pairStepsMax: 0,
+        waive: ['limit', 'unreached'],
+      });
       return [...ids];
     };
     expect(drawnIds()).toHaveLength(4);
@@ -60,7 +66,7 @@ it("leaves a test's own fake clock in place", async () => {
   Date.now = () => ++nowMs;
   const { coverage } = paths(toggle(assign(() => ({ at: Date.now() }))), {
     limit: 9,
-    onWarning() {},
+    waive: ['limit', 'unreached'],
   });
   Date.now = now;
   expect(coverage.isWhole).toBe(false);
@@ -110,11 +116,11 @@ const running =
 
 describe('events', () => {
   it('are inferred unless the chart reads their payload', () => {
-    const list = paths(shop(), { onWarning() {} });
+    const list = paths(shop(), { waive: ['needs-payload:pay', 'unreached'] });
     expect(list.coverage.untaken).toEqual(['open: pay line 1']);
-    expect(list.coverage.warnings![0]).toContain('pay was not tested, because it needs a payload');
+    expect(() => paths(shop())).toThrow('pay was not tested, because it needs a payload');
     expect(list.filter(({ description }) => description.includes('pay'))).toEqual([]);
-    expect(paths(shop(), { events, strict: true }).coverage.untaken).toEqual([]);
+    expect(paths(shop(), { events }).coverage.untaken).toEqual([]);
   });
 });
 
@@ -122,7 +128,7 @@ describe('a failure is shrunk', () => {
   const sent = ({ replay }: PathFailed) => replay.filter(({ type }) => !type.startsWith('xstate.'));
 
   it('by waiting instead of sending events that only pass time', async () => {
-    const early = { sut: running(shop({ timeoutMs: 25_000 })), strict: true };
+    const early = { sut: running(shop({ timeoutMs: 25_000 })) };
     const failure = await testPaths(shop(), { ...early, events }).catch((error) => error);
     expect(sent(failure)).toEqual([{ type: 'start' }]);
     await expect(testEvents(shop(), { ...early, events: failure.replay })).rejects.toThrow(
@@ -131,7 +137,7 @@ describe('a failure is shrunk', () => {
   });
 
   it('in a single path, and keeps its boundary value', async () => {
-    const path = paths(shop(), { events, strict: true }).findLast(({ description }) =>
+    const path = paths(shop(), { events }).findLast(({ description }) =>
       /hint.*:100\}/u.test(description),
     );
     const failure = await path!.test(running(shop({ limit: 101 }))).catch((error) => error);
@@ -140,7 +146,7 @@ describe('a failure is shrunk', () => {
 });
 
 describe('a budget of steps', () => {
-  const options = { events, stepsMax: 100, strict: true };
+  const options = { events, stepsMax: 100 };
 
   it('is never exceeded, and the report says what it left out', async () => {
     let steps = 0;
@@ -153,7 +159,7 @@ describe('a budget of steps', () => {
       /^5 of 5 transitions.*\n- stepsMax left out \d+ steps: \d+ shortest/u,
     );
     expect(() => paths(shop(), { ...options, stepsMax: 3 })).toThrow(
-      'stepsMax leaves out these transitions',
+      'stepsMax leaves out the transition',
     );
     expect(() => paths(shop(), { ...options, stepsMax: 0 })).toThrow('no path fits');
   });
@@ -179,7 +185,7 @@ describe('handlers for states and events', () => {
         wait: (afterMs: number) => program.send({ type: 'xstate.wait' }, { afterMs }),
       };
     };
-    const options = { events, stepsMax: 200, strict: true };
+    const options = { events, stepsMax: 200 };
     await testPaths(shop(), { ...options, sut: handlersOf(30_000) });
     await expect(testPaths(shop(), { ...options, sut: handlersOf(29_999) })).rejects.toThrow(
       'returned false',

@@ -142,7 +142,9 @@ describe('the progress of a follower', () => {
           : []),
         { type: 'chunkSent', offset: 10, nowMs } as const,
       ],
-      invariant: ({ context: { progress } }) => progress.matchIndex < progress.nextIndex,
+      invariants: {
+        Ordered: ({ context: { progress } }) => progress.matchIndex < progress.nextIndex,
+      },
     });
     expect(coverage.untaken).toEqual([]);
   });
@@ -260,7 +262,7 @@ describe('a client', () => {
       events: clientEvents,
       abstract: abstractionOf,
       limit: 60,
-      onWarning: (message) => expect(message).toContain('stopped at 60 states'),
+      waive: ['limit'],
     });
     expect(coverage.untaken).toEqual([]);
   });

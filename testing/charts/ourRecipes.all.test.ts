@@ -49,8 +49,10 @@ describe('a hosted instance matches its machine on every transition', () => {
           holders.map(({ claim, token }) => [claim, token === lastToken]),
           waiters.map(({ claim }) => claim),
         ]),
-      invariant: ({ context: { holders, waiters } }) =>
-        holders.length <= permits && (waiters.length === 0 || holders.length === permits),
+      invariants: {
+        Fair: ({ context: { holders, waiters } }) =>
+          holders.length <= permits && (waiters.length === 0 || holders.length === permits),
+      },
     });
   });
 
@@ -95,7 +97,9 @@ describe('a hosted instance matches its machine on every transition', () => {
         ]),
       abstract: ({ value, context: { run, owedMs } }) =>
         JSON.stringify([value, run?.claim, run?.mayRepeat, owedMs !== undefined]),
-      invariant: ({ value, context: { run } }) => (value === 'running') === (run !== undefined),
+      invariants: {
+        HasRun: ({ value, context: { run } }) => (value === 'running') === (run !== undefined),
+      },
     });
   });
 

@@ -138,8 +138,7 @@ describe('a server', () => {
         limit: 250,
         cover: 'transitions',
         // Each role also gets the events of the others, which it must ignore.
-        onWarning: (message) =>
-          expect(message).toMatch(/stopped at 250 states|has no transition for the event/u),
+        waive: ['limit', 'unknown-name'],
         unreachable: role === 'leader' ? unreachableForLeaders : {},
       });
     },

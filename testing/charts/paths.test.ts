@@ -74,7 +74,7 @@ describe('paths', () => {
   });
 
   it('end at a final state', () => {
-    const ending = paths(gate, { events: () => [{ type: 'shut' }] });
+    const ending = paths(gate, { events: () => [{ type: 'shut' }], waive: ['unreached'] });
     expect(ending.map(({ description }) => description)).toEqual(['shut: over']);
   });
 
@@ -119,7 +119,7 @@ describe('paths', () => {
       events: () => [{ type: 'coin', worth: 0.5 }],
       limit: 3,
       pairStepsMax: 0,
-      onWarning() {},
+      waive: ['limit', 'unreached'],
     });
     expect(counted.map(({ description }) => description.split('→').length)).toEqual([3]);
     expect(() => paths(gate, { events, limit: 0 })).toThrow('limit: 0 is not a positive integer');

@@ -4,13 +4,8 @@
  */
 import type { AnyStateMachine, EventFromLogic } from 'xstate';
 import { withVirtualGlobals } from '../../properties/protocols/virtualGlobals.js';
-import {
-  assertTestOptions,
-  namesText,
-  type OptionNames,
-  Warnings,
-} from '../../properties/search/warnings.js';
-import { adaptSystem, type System } from './adaptSystem.js';
+import { assertTestOptions, Doubts, type OptionNames } from '../../properties/search/doubts.js';
+import { type System, type SystemFactory, startSystem } from './adaptSystem.js';
 import { costOf, type PathKind, type TestCase, withinBudget } from './budget.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { ModelPath } from './explore.js';
@@ -27,7 +22,7 @@ import { boundaryPaths, lateResultPaths } from './probePaths.js';
 import { type LateResultOptions, replayPath } from './replay.js';
 import { separatingPaths } from './separatingPaths.js';
 import { shrinkFailure, withShrinkingHint } from './shrink.js';
-import { type TestEvent, withWarnings } from './systemUnderTest.js';
+import type { TestEvent } from './systemUnderTest.js';
 import { hasTimers, movesWithWaits, replayTimed, type TimingOptions } from './timedPaths.js';
 
 export interface PathOptions<
@@ -64,7 +59,7 @@ export interface Path<M extends AnyStateMachine> {
    * Replays the path on a system. Rejects with {@link PathFailed}. Pass a function that creates
    * or resets the system, so that a failure can be shrunk.
    */
-  readonly test: (sut: System<M> | (() => System<M> | Promise<System<M>>)) => Promise<void>;
+  readonly test: (sut: System<M> | SystemFactory<M>) => Promise<void>;
 }
 
 export const pathOptionNames: OptionNames<AnyPathOptions> = {
@@ -95,7 +90,7 @@ const titleStateMax = 40;
  *   initial: 'open',
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
- * for (const { description, test } of paths(order, { strict: true })) {
+ * for (const { description, test } of paths(order)) {
  *   console.log(description); // pay
  *   await test(() => ({ send() {}, check() {} })); // Create a fresh system under test.
  * }
@@ -106,24 +101,22 @@ export function paths<M extends AnyStateMachine, const E extends readonly TestEv
   options: PathOptions<NoInfer<M>, E> = {},
 ): readonly Path<M>[] & { readonly coverage: Coverage } {
   assertTestOptions('paths', options, pathOptionNames);
-  const warnings = new Warnings(options);
-  const plan = planTests(machine, options as never, warnings);
-  for (const problem of plan.problems) warnings.add(problem);
-  warnings.assertNone();
+  const doubts = new Doubts(options);
+  const plan = planTests(machine, options as never, doubts);
+  doubts.assertNone();
   const titleCounts = new Map<string, number>();
   const list = plan.cases.map((testCase): Path<M> => {
     const title = describePath(testCase.path) + (testCase.kind === 'slow' ? ', slowly' : '');
     const number = (titleCounts.get(title) ?? 0) + 1;
     titleCounts.set(title, number);
     const test = async (sut: unknown): Promise<void> => {
-      const own = warnings.forOneTest();
+      const own = new Doubts(options);
       await plan.test(testCase, sut, own);
       own.assertNone();
     };
     return { description: number === 1 ? title : `${title} (${number})`, test };
   });
-  const value = { ...plan.coverage, warnings: warnings.messages };
-  return Object.defineProperty(list, 'coverage', { value }) as never;
+  return Object.defineProperty(list, 'coverage', { value: plan.coverage }) as never;
 }
 
 export type AnyPathOptions = PathOptions<AnyStateMachine>;
@@ -134,32 +127,29 @@ export interface TestPlan {
   readonly cases: readonly TestCase[];
   /** What the selected tests cover. */
   readonly coverage: Coverage;
-  /** What the search reached. It decides `problems`, so that they do not depend on a budget. */
-  readonly searchCoverage: Coverage;
-  /** The differences between the untaken transitions and the option `unreachable`. */
-  readonly problems: readonly string[];
   /** Runs a test. If `sut` is a function that creates systems, a failure is shrunk. */
-  test(testCase: TestCase, sut: unknown, warnings: Warnings): Promise<void>;
+  test(testCase: TestCase, sut: unknown, doubts: Doubts): Promise<void>;
 }
 
-/** Explores the machine, generates its tests, and warns of what they leave out. */
+/** Explores the machine, generates its tests, and adds doubts for what they leave out. */
 export function planTests(
   machine: AnyStateMachine,
   options: AnyPathOptions,
-  warnings: Warnings,
+  doubts: Doubts,
 ): TestPlan {
   const { cover = 'events', pairStepsMax = 0, stepsMax = Number.POSITIVE_INFINITY } = options;
   for (const [name, steps] of Object.entries({ pairStepsMax, stepsMax }))
     if (!(steps >= 0)) throw new RangeError(`${name}: ${steps} is not a number of steps`);
   if (!['events', 'transitions', 'lines'].includes(cover))
-    warnings.add(`cover: '${cover}' is unknown, and counts as 'transitions'`);
-  const explored = searchModel(machine, options, warnings);
+    throw new RangeError(`cover: '${cover}' is neither 'events' nor 'transitions'`);
+  const explored = searchModel(machine, options, doubts);
   const { search, states, isTruncated } = explored;
   const { all, pairs } = withVirtualGlobals(undefined, () => generateCases(explored, options));
   const cases = withinBudget(all, stepsMax);
   if (cases.length === 0 && all.length > 0)
     throw new RangeError(`stepsMax: no path fits into ${stepsMax} steps`);
-  if (cases.length === 0) warnings.add('no path takes a transition, so nothing is tested');
+  if (cases.length === 0)
+    doubts.add('unchecked', 'no path takes a transition, so nothing is tested', 'paths');
 
   const coverageOf = (counted: readonly TestCase[]): Coverage => {
     const counter = new CoverageCounter();
@@ -167,30 +157,24 @@ export function planTests(
       if (kind !== 'slow') counter.addPath([path.initial, ...path.steps]);
     return counter.result(search.model.lines, states, !isTruncated);
   };
-  const searchCoverage = { ...coverageOf(all.filter(({ kind }) => kind === 'shortest')), pairs };
+  const searchCoverage = coverageOf(all.filter(({ kind }) => kind === 'shortest'));
   const coverage = {
     ...coverageOf(cases),
     ...(cases === all ? { pairs } : { omitted: omittedOf(all, cases) }),
   };
   const cut = coverage.untaken.filter((name) => !searchCoverage.untaken.includes(name));
-  if (cut.length > 0) warnings.add(`stepsMax leaves out these transitions: ${namesText(cut)}`);
+  for (const name of cut)
+    doubts.add('unreached', `stepsMax leaves out the transition ${name}`, name);
+  doubts.addUnreached('transition', searchCoverage.untaken, options.unreachable);
+  auditUnreachable(searchCoverage.transitions, options.unreachable, doubts);
 
   const test: TestPlan['test'] = async (testCase, sut, own) => {
-    const runOptions = withWarnings(options, own);
-    const onUnreadMark = (message: string): void => {
-      if (options.lateResults === true) warnings.note(message);
-    };
     const run = async ({ path, kind }: TestCase): Promise<void> => {
       if (typeof sut === 'function') options.signal?.throwIfAborted();
-      const system = adaptSystem(machine, typeof sut === 'function' ? await sut() : sut, own);
-      if (kind !== 'slow') await replayPath(path, system, runOptions, onUnreadMark);
+      const system = await startSystem(machine, sut, own);
+      if (kind !== 'slow') await replayPath(path, system, options);
       else
-        await replayTimed(
-          search.model,
-          movesWithWaits(path.steps, search.keyOf),
-          system,
-          runOptions,
-        );
+        await replayTimed(search.model, movesWithWaits(path.steps, search.keyOf), system, options);
     };
     try {
       await run(testCase);
@@ -205,8 +189,7 @@ export function planTests(
       });
     }
   };
-  const problems = coverageProblems(searchCoverage, options.unreachable ?? {});
-  return { explored, cases, coverage, searchCoverage, problems, test };
+  return { explored, cases, coverage, test };
 }
 
 function generateCases({ search, graph, paths: all }: ModelSearch, options: AnyPathOptions) {
@@ -245,20 +228,17 @@ function omittedOf(all: readonly TestCase[], selected: readonly TestCase[]): Cov
   return omitted;
 }
 
-function coverageProblems(
-  coverage: Coverage,
-  unreachable: Readonly<Record<string, string>>,
-): string[] {
-  const { lines, untaken } = coverage;
-  return [
-    ...untaken
-      .filter((name) => unreachable[name] === undefined)
-      .map((name) => `${name} was never taken: add events that take it, or list it as unreachable`),
-    ...Object.entries(unreachable).flatMap(([name, reason]) => {
-      if (lines[name] === undefined) return `${name} is listed as unreachable but does not exist`;
-      return lines[name] === 0 ? [] : `${name} was taken but is listed as unreachable: ${reason}`;
-    }),
-  ];
+/** Adds a doubt for each entry of `unreachable` that is wrong. */
+function auditUnreachable(
+  counts: Coverage['transitions'],
+  unreachable: AnyPathOptions['unreachable'],
+  doubts: Doubts,
+): void {
+  for (const [name, reason] of Object.entries(unreachable ?? {}))
+    if (counts[name] === undefined)
+      doubts.add('unknown-name', `${name} is listed as unreachable but does not exist`, name);
+    else if (counts[name] > 0)
+      doubts.add('reached', `${name} was taken but is listed as unreachable: ${reason}`, name);
 }
 
 const stepsIn = (list: readonly ModelPath[]): number =>

@@ -1,7 +1,6 @@
 /** Generates paths with events that the test does not list: boundary values and late results. */
 
 import type { EventObject } from 'xstate';
-import { parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import {
   type Edge,
   type ExploredPaths,
@@ -98,11 +97,6 @@ export function lateResultPaths(
   const { model, events } = search;
   const isRunning = (state: ModelState, result: EventObject) =>
     state.snapshot.status === 'active' && model.canReceive(state, result);
-  // A test may pass its events to an XState actor. That actor fails on an error event that it does
-  // not expect, and cannot tell a late result from one that a wildcard accepts.
-  const isSafe = (state: ModelState, result: EventObject) =>
-    lateResults === true ||
-    (parseBuiltInEvent(result.type)?.kind === 'done' && !state.snapshot.can(result));
   return edges.flatMap(({ path }) => {
     const [before, last] = [stateBefore(path), path.steps.at(-1)!];
     if (last.lines.length === 0) return [];
@@ -121,16 +115,11 @@ export function lateResultPaths(
       (steps) => {
         const state = steps.at(-1)!;
         return cancelled
-          .filter(
-            (result) =>
-              !isRunning(last, result) && !isRunning(state, result) && isSafe(state, result),
-          )
+          .filter((result) => !isRunning(last, result) && !isRunning(state, result))
           .map((result) => ({ initial: path.initial, steps: [...steps, lateStep(state, result)] }));
       },
     );
-    const stale = cancelled
-      .filter((result) => lateResults === true || parseBuiltInEvent(result.type)?.kind === 'done')
-      .flatMap((result) => stalePaths(search, path, result));
+    const stale = cancelled.flatMap((result) => stalePaths(search, path, result));
     return [...late, ...stale];
   });
 }

@@ -34,7 +34,12 @@ function sut(machine: Tally = tally): Sut<Tally> {
 
 describe('propertyTest', () => {
   it('tries the requested number of sequences, and reports their coverage', slow, async () => {
-    const coverage = await propertyTest(tally, { event, sut, runs: 20 });
+    const coverage = await propertyTest(tally, {
+      event,
+      sut: () => sut(),
+      runs: 20,
+      waive: ['unreached:on: end line 1'],
+    });
     expect(coverage.paths).toBe(20);
     expect(coverage.untaken).toEqual(['on: end line 1']);
     expect(coverage.lines['on: up line 1']).toBeGreaterThan(20);
@@ -56,7 +61,12 @@ describe('propertyTest', () => {
 
   it('sends no events after the machine reaches a final state', async () => {
     const ending = fc.constant({ type: 'end' as const });
-    const coverage = await propertyTest(tally, { event: ending, sut, runs: 10 });
+    const coverage = await propertyTest(tally, {
+      event: ending,
+      sut: () => sut(),
+      runs: 10,
+      waive: ['unreached'],
+    });
     expect(coverage.lines['on: end line 1']).toBeLessThanOrEqual(10);
   });
 });

@@ -3,13 +3,8 @@
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import type { ArbitraryLike } from '../../properties/search/arbitraryLike.js';
-import {
-  assertTestOptions,
-  namesText,
-  type OptionNames,
-  Warnings,
-} from '../../properties/search/warnings.js';
-import { adaptSystem, type System } from './adaptSystem.js';
+import { assertTestOptions, Doubts, type OptionNames } from '../../properties/search/doubts.js';
+import { type SystemFactory, startSystem } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { PathStep } from './explore.js';
 import { eventsText, stateKeyText } from './formatState.js';
@@ -19,7 +14,7 @@ import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
 import { replayPath } from './replay.js';
 import { withOriginal } from './shrink.js';
-import { type RunOptions, type TestEvent, withWarnings } from './systemUnderTest.js';
+import { type RunOptions, type TestEvent } from './systemUnderTest.js';
 import { hasTimers, replayTimed, type TimedMove, type TimingOptions } from './timedPaths.js';
 
 export interface PropertyTestOptions<M extends AnyStateMachine>
@@ -29,7 +24,7 @@ export interface PropertyTestOptions<M extends AnyStateMachine>
   /** Generates an event, regardless of the current state. */
   readonly event: ArbitraryLike<TestEvent<M>>;
   /** Creates a fresh system under test. */
-  sut(): System<M> | Promise<System<M>>;
+  readonly sut: SystemFactory<M>;
   /** Number of event sequences to try (default 100). */
   readonly runs?: number;
   /** Random seed (default 1). */
@@ -60,9 +55,8 @@ const optionNames: OptionNames<PropertyTestOptions<AnyStateMachine>> = {
 };
 
 /**
- * Runs the random tests and returns their coverage. Transitions that were never taken cause a
- * warning. If the machine arms timers, a second series of runs lets time pass. Rejects with
- * {@link PropertyFailed}.
+ * Runs the random tests and returns their coverage. If the machine arms timers, a second
+ * series of runs lets time pass. Rejects with {@link PropertyFailed}, or with `Undecided`.
  *
  * @example
  * ```ts
@@ -94,16 +88,15 @@ export async function propertyTest<M extends AnyStateMachine>(
 ): Promise<Coverage> {
   const { event, runs = 100, seed = 1, eventsMax = 30, unreachable = {} } = options;
   assertTestOptions('propertyTest', options, optionNames);
-  const warnings = new Warnings(options);
+  const doubts = new Doubts(options);
   if (typeof event?.generate !== 'function')
     throw new TypeError('event must be a generator of fast-check, such as fc.constantFrom(…)');
   const model = createModel(machine, options);
   const counter = new CoverageCounter();
   const states = new Set<string>();
-  const runOptions = withWarnings(options, warnings);
-  const audit = new EventAudit(machine, warnings);
+  const audit = new EventAudit(machine, doubts);
   let isTimed = false;
-  const newSut = async () => adaptSystem(machine, await options.sut(), warnings);
+  const newSut = () => startSystem(machine, options.sut.bind(options), doubts);
   const recordPath = (path: readonly ModelState[]): void => {
     isTimed ||= hasTimers(path);
     counter.addPath(path);
@@ -146,7 +139,7 @@ export async function propertyTest<M extends AnyStateMachine>(
       for (const listed of events) audit.onListed(listed);
       const initial = model.initialState();
       const steps = stepsOf(model, initial, events);
-      await replayPath({ initial, steps }, await newSut(), runOptions);
+      await replayPath({ initial, steps }, await newSut(), options);
       return [initial, ...steps];
     },
   );
@@ -154,14 +147,13 @@ export async function propertyTest<M extends AnyStateMachine>(
     await checkProperty(
       timedMoves(anyEvent),
       (moves) => moves.flatMap((move) => move.event ?? []),
-      async (moves) => replayTimed(model, moves, await newSut(), runOptions),
+      async (moves) => replayTimed(model, moves, await newSut(), options),
     );
   }
   const coverage = counter.result(model.lines, states.size, true);
-  const untaken = coverage.untaken.filter((name) => !Object.hasOwn(unreachable, name));
-  if (untaken.length > 0) warnings.add(`no run took these transitions: ${namesText(untaken)}`);
-  warnings.assertNone();
-  return { ...coverage, warnings: warnings.messages };
+  doubts.addUnreached('transition', coverage.untaken, unreachable);
+  doubts.assertNone();
+  return coverage;
 }
 
 /** Generates random steps: an immediate event, an event after a wait, or firing the next timer. */

@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { type AnyMachineSnapshot, createMachine, type EventObject, fromPromise } from 'xstate';
 import { invokedSources } from '../../machines/xstate/xstateInternals.js';
+import { doubtKinds } from '../../properties/search/doubts.js';
 import {
   chooser,
   describeState,
@@ -11,16 +12,15 @@ import {
 } from '../testSupport/randomCharts.fixture.js';
 import { checkChart } from './checkChart.js';
 import { isMachine } from './model/childActors.js';
-import { NotAllTaken, testPaths } from './testPaths.js';
+import { testPaths } from './testPaths.js';
 
 const chartCount = 70;
 
 function caseOf(seed: number) {
   const choose = chooser(seed);
   const machine = randomChart(choose);
-  // A child machine that does not run is an assumption, which a real one need not meet.
   const hasChild = Object.values(machine.states).flatMap(invokedSources).some(isMachine);
-  const options = { children: hasChild || seed % 4 === 0, limit: 60, onWarning() {} };
+  const options = { children: hasChild || seed % 4 === 0, limit: 60 };
   const textOf = (snapshot: AnyMachineSnapshot) => describeState(snapshot, options.children);
   const snapshots: AnyMachineSnapshot[] = [];
   const Any = (snapshot: AnyMachineSnapshot) => {
@@ -88,7 +88,7 @@ describe('on random charts', () => {
   it('testPaths passes a chart against itself', async () => {
     let count = 0;
     for (const { name, choose, machine, options, textOf, verdict } of all()) {
-      if (verdict.warnings.join().includes('reads')) continue;
+      if (verdict.doubts.some(({ message }) => message.includes('reads'))) continue;
       const sut = () => {
         const run = new RealRun(machine, choose);
         return {
@@ -104,12 +104,11 @@ describe('on random charts', () => {
       await testPaths(machine, {
         ...options,
         sut,
-        toleranceMs: 0,
         pairStepsMax: 50,
         stepsMax: 600,
-      }).catch((error) => {
-        // A random chart has dead transitions, which are reported after all paths have passed.
-        if (!(error instanceof NotAllTaken)) throw error;
+        // A random chart has dead transitions, and a real actor stands in for the system.
+        waive: doubtKinds,
+        lateResults: false,
       });
       count++;
     }
@@ -122,7 +121,7 @@ it('reports chance, and does not throw, if a replay with `children` crashes earl
   const onError = { guard: () => ++count % 4 !== 0, target: 'b' };
   const a = { invoke: { id: 'job', src: fromPromise(async () => {}), onError } };
   const states = { a, b: { on: { next: 'c' } }, c: { on: { next: 'd' } }, d: {} };
-  const options = { children: true, invariants: { Any: () => true }, onWarning() {} };
+  const options = { children: true, invariants: { Any: () => true } };
   expect(checkChart(createMachine({ initial: 'a', states }), options).isComplete).toBe(false);
   expect(count).toBeGreaterThan(4);
 });
@@ -135,9 +134,9 @@ it('reports chance, and does not throw, if a replay with `children` lacks a chil
     initial: 'a',
     states: { a: { on: { go } }, b: { invoke: { src } } },
   });
-  const options = { children: true, invariants: { Any: () => true }, onWarning() {} };
+  const options = { children: true, invariants: { Any: () => true } };
   expect(checkChart(machine, options)).toMatchObject({
     isComplete: false,
-    warnings: expect.not.arrayContaining([expect.stringContaining('never taken')]),
+    message: expect.not.stringContaining('never reached'),
   });
 });

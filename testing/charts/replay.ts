@@ -1,16 +1,15 @@
 /** Sends a path to a system, and compares the system with the machine after each step. */
 
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
-import { assertTestOptions, type OptionNames, Warnings } from '../../properties/search/warnings.js';
-import { adaptSystem, type System } from './adaptSystem.js';
+import { assertTestOptions, Doubts, type OptionNames } from '../../properties/search/doubts.js';
+import { type SystemFactory, startSystem } from './adaptSystem.js';
 import type { ModelPath, PathStep } from './explore.js';
-import { messageOf } from './formatState.js';
 import { actorEndedBy } from './model/childActors.js';
 import { type ChildrenOptions, createModel } from './model/createModel.js';
 import type { Model, ModelState } from './model/model.js';
 import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
-import { isStale, watchMark } from './staleResults.js';
+import { isStale } from './staleResults.js';
 import {
   type AnySut,
   allowUnhandled,
@@ -20,68 +19,58 @@ import {
   waitEvent,
   waitOf,
   withoutStoppedWarning,
-  withWarnings,
 } from './systemUnderTest.js';
 
 export interface LateResultOptions {
   /**
-   * Whether the results of cancelled actors are sent, which must change nothing. By default only
-   * done events are sent, and a `send` that throws on one causes a warning. With `true`, error
-   * events are sent too, and a `send` that throws fails the test. If a newer actor with the same
-   * id has started, the event has `isStale: true`, and `send` must settle the previous request.
+   * Whether the outputs and errors of cancelled actors are sent, which must change nothing
+   * (default true).
    */
   readonly lateResults?: boolean;
 }
 
-const unreadMarkText =
-  'a stale result was not tested; read `event.isStale` from the event itself, not from a copy, ' +
-  'and if it is true, settle the request before the latest';
-
 /** Replays a path on a system, and stops the system. Rejects with {@link PathFailed}. */
-export function replayPath(
-  path: ModelPath,
-  system: AnySut,
-  options: RunOptions & LateResultOptions,
-  onUnreadMark?: (message: string) => void,
-): Promise<void> {
+export function replayPath(path: ModelPath, system: AnySut, options: RunOptions): Promise<void> {
   return runAndStop(system, options, async (sut) => {
     const sentEvents: EventObject[] = [];
     const entries: EventObject[] = [];
     let expected = path.initial.snapshot;
-    const stale = path.steps.find(({ event, isLate }) => isLate === true && isStale(event))?.event;
+    /** The id of a stale result that `send` had to settle without `request`. */
+    let staleId: string | undefined;
     try {
       await sut.check(expected);
       let { nowMs } = path.initial.clock;
       for (const { event, snapshot, clock, lines, isTimer, isLate } of path.steps) {
         const afterMs = clock.nowMs - nowMs;
         const isWait = event === waitEvent;
+        if (isStale(event) && !sut.settles(event)) {
+          staleId = actorEndedBy(event);
+          if (sut.doubts.isWaived('stale-result', staleId)) return;
+        }
         expected = snapshot;
         sentEvents.push(isWait ? { type: `wait ${afterMs} ms` } : event);
         if (afterMs > 0 && isTimer !== true) entries.push(waitOf(afterMs));
         if (!isWait) entries.push(event);
-        // An earlier result of the actor already shows whether the system can take a stale one.
-        let isUnderstood = stale === undefined || actorEndedBy(event) !== actorEndedBy(stale);
-        const sent = isUnderstood ? event : watchMark(event, () => (isUnderstood = true));
-        const send = () => allowUnhandled(sut.send(sent, { afterMs }, snapshot), { lines });
+        const send = () =>
+          allowUnhandled(sut.send(event, { afterMs }, snapshot, isLate), { lines });
         try {
           await (isWait || isLate === true ? withoutStoppedWarning(event, send) : send());
         } catch (error) {
           options.signal?.throwIfAborted();
           // A system that refuses waits gets their time with the next event.
           if (isWait) continue;
-          if (!isUnderstood) return onUnreadMark?.(unreadMarkText);
-          if (isLate !== true || options.lateResults === true) throw error;
-          options.onWarning?.(
-            `a late ${event.type} was not tested, because \`send\` threw: ${messageOf(error)}`,
-          );
-          return;
+          throw error;
         }
-        if (!isUnderstood) return onUnreadMark?.(unreadMarkText);
         nowMs = clock.nowMs;
         await sut.check(snapshot);
       }
     } catch (cause) {
-      throw new PathFailed(sentEvents, cause, expected, entries);
+      if (staleId === undefined) throw new PathFailed(sentEvents, cause, expected, entries);
+      // Either the system has a race, or `send` has settled the wrong request.
+      const message =
+        `the test fails if an old result of ${staleId} follows a newer request, but \`send\` ` +
+        'may have settled the wrong one; take the promise from sut({ request })';
+      sut.doubts.add('stale-result', message, staleId);
     }
   });
 }
@@ -90,7 +79,7 @@ export interface TestEventsOptions<M extends AnyStateMachine> extends ChildrenOp
   /** The events to send, as a failure prints them. */
   readonly events: readonly TestEvent<M>[];
   /** Creates the system under test. */
-  sut(): System<M> | Promise<System<M>>;
+  readonly sut: SystemFactory<M>;
   /** The machine's input. */
   readonly input?: InputFrom<M>;
   /** The state in which the machine and the system start, if not the machine's initial state. */
@@ -128,17 +117,16 @@ export async function testEvents<M extends AnyStateMachine>(
   options: TestEventsOptions<NoInfer<M>>,
 ): Promise<void> {
   assertTestOptions('testEvents', options, optionNames);
-  const warnings = new Warnings(options);
-  const audit = new EventAudit(machine, warnings);
+  const doubts = new Doubts(options);
+  const audit = new EventAudit(machine, doubts);
   for (const event of options.events) audit.onListed(event);
   const model = createModel(machine, options, { allowsCrash: true });
   const initial = model.initialState();
   const steps: PathStep[] = [];
   for (const event of options.events) steps.push(stepOf(model, steps.at(-1) ?? initial, event));
-  const sut = adaptSystem(machine, await options.sut(), warnings);
-  const runOptions = { ...withWarnings(options, warnings), lateResults: true };
-  await replayPath({ initial, steps }, sut, runOptions, (message) => warnings.add(message));
-  warnings.assertNone();
+  const sut = await startSystem(machine, options.sut.bind(options), doubts);
+  await replayPath({ initial, steps }, sut, options);
+  doubts.assertNone();
 }
 
 /** Takes one entry of a list for `testEvents`. */

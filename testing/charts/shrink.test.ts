@@ -44,7 +44,7 @@ function faultyDoor() {
 
 describe.each(['test', 'testSync'] as const)('a failure of createTestModel in %s', (method) => {
   const events = ['open', 'close', 'lock', 'knock', 'unlock', 'open'].map((type) => ({ type }));
-  const [path] = createTestModel(door, { strict: true }).getPathsFromEvents(events);
+  const [path] = createTestModel(door).getPathsFromEvents(events);
   const run = async (system: any) => path![method](system);
   const unshrunk = { events: events.slice(0, 5), message: expect.stringContaining('not shrunk') };
 

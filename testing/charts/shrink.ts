@@ -161,10 +161,9 @@ function retake(
     const { event, between } = original;
     const state = steps.at(-1) ?? initial;
     if (original.isLate === true) {
-      const isAsSafe = state.snapshot.can(event) === original.snapshot.can(event);
       const canArrive = isStale(event)
         ? owesStaleResult({ initial, steps }, actorEndedBy(event)!)
-        : isAsSafe && isCancelled(search, { initial, steps }, event);
+        : isCancelled(search, { initial, steps }, event);
       if (canArrive) steps.push(lateStep(state, event));
       continue;
     }

@@ -2,7 +2,7 @@
  * Stale results: an actor is cancelled, another starts with its id, and then the first one ends.
  *
  * The event's type could mean either actor, so it has `isStale: true`, which means the one before
- * the latest. A system that does not read that field settles the wrong one, and is not checked.
+ * the latest. requests.ts settles that request.
  */
 import type { EventObject } from 'xstate';
 import {
@@ -21,15 +21,6 @@ const restartStatesMax = 50;
 
 export function isStale(event: EventObject): boolean {
   return actorEndedBy(event) !== undefined && Reflect.get(event, 'isStale') === true;
-}
-
-/** Returns a copy of a result that reports a read of `isStale`. Copying it is no read. */
-export function watchMark(event: EventObject, onRead: () => void): EventObject {
-  const get = (): boolean => {
-    onRead();
-    return isStale(event);
-  };
-  return Object.defineProperty({ ...event }, 'isStale', { get, enumerable: false });
 }
 
 /** Identifies the running child `id`. With `children`, only the numbers of the actors stay. */

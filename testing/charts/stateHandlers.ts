@@ -7,10 +7,10 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
-import { statesIn } from '../../machines/xstate/stateNodes.js';
 import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
+import { forConditions, hasState, stateNamesOf } from '../../properties/search/conditions.js';
+import { type Doubts, suggestion } from '../../properties/search/doubts.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/search/eventDescriptors.js';
-import { suggestion, type Warnings } from '../../properties/search/warnings.js';
 
 export interface Handlers<M extends AnyStateMachine> {
   /** The checks by state, such as `cart.empty` or `#id`. `*` checks a state that has no other. */
@@ -44,79 +44,86 @@ const matchesState: StateMatcher = (snapshot, key) =>
     ? activeStateNodes(snapshot).includes(snapshot.machine.getStateNodeById(key))
     : snapshot.matches(key);
 
-/** Returns the calls of `meta.test` for a state, or warns that they are ignored. */
+/** Returns the calls of `meta.test` for a state, or adds the doubt that they are ignored. */
 export function metaChecks(
   system: { readonly testContext?: unknown },
   snapshot: AnyMachineSnapshot,
-  warnings: Warnings,
+  doubts: Doubts,
 ): Check[] {
   const states = activeStateNodes(snapshot).filter(({ meta }) => typeof meta?.test === 'function');
   if (system.testContext !== undefined)
     return states.map(({ id, meta }) => [
       `meta.test of ${id}`,
-      () => meta.test(system.testContext, snapshot),
+      () => meta.test(system.testContext, forConditions(snapshot)),
     ]);
   if (states.length > 0)
-    warnings.add('meta.test is ignored; to run it, give the system under test a `testContext`');
+    doubts.add(
+      'unchecked',
+      'meta.test is ignored; to run it, give the system under test a `testContext`',
+      'meta.test',
+    );
   return [];
 }
 
-/** Returns the checks of a state, and warns if there is none. */
+/** Returns the checks of a state, and adds a doubt if there is none. */
 export function checksOf(
   handlers: AnyHandlers,
   snapshot: AnyMachineSnapshot,
-  warnings: Warnings,
+  doubts: Doubts,
   matches = matchesState,
 ): Check[] {
   const { states = {} } = handlers;
   const keys = Object.keys(states).filter((key) => matches(snapshot, key));
   if (keys.length === 0 && '*' in states) keys.push('*');
   const checks = [
-    ...keys.map((key): Check => [`the check of ${key}`, () => states[key]!(snapshot)]),
-    ...metaChecks(handlers, snapshot, warnings),
+    ...keys.map(
+      (key): Check => [`the check of ${key}`, () => states[key]!(forConditions(snapshot))],
+    ),
+    ...metaChecks(handlers, snapshot, doubts),
   ];
   if (checks.length === 0)
-    warnings.add(`nothing in \`states\` checks the state ${JSON.stringify(snapshot.value)}`);
+    doubts.add(
+      'no-handler',
+      `nothing in \`states\` checks the state ${JSON.stringify(snapshot.value)}`,
+      'states',
+    );
   return checks;
 }
 
-/** Calls the handler of an event, and warns if there is none. */
+/** Calls the handler of an event, and adds a doubt if there is none. */
 export function perform(
   handlers: AnyHandlers,
   step: { event: EventObject; state: AnyMachineSnapshot },
-  warnings: Warnings,
+  doubts: Doubts,
 ): unknown {
   const { type } = step.event;
   const events = (handlers.events ?? {}) as Record<string, ((step: object) => unknown) | undefined>;
   if (events[type] !== undefined) return events[type](step);
   const isElapsedTime = handlers.wait !== undefined && parseBuiltInEvent(type)?.kind === 'after';
   if (type !== 'xstate.init' && !isElapsedTime)
-    warnings.add(`nothing in \`events\` performs the event ${type}`);
+    doubts.add('no-handler', `nothing in \`events\` performs the event ${type}`, type);
   return undefined;
 }
 
-/** Warns if `user` names a state that the machine lacks. */
-export function auditStateName(
-  machine: AnyStateMachine,
-  user: string,
-  name: string,
-  warnings: Warnings,
-): void {
-  const names = statesIn(machine.root).map(({ path }) => path.join('.'));
-  if (!names.includes(name.replaceAll('\\.', '.')))
-    warnings.add(`${user} names ${name}, which is not a state${suggestion(name, names)}`);
-}
-
-/** Warns of handlers that can never be called. */
+/** Adds a doubt for each handler that can never be called. */
 export function auditHandlers(
   machine: AnyStateMachine,
   { states = {}, events = {} }: AnyHandlers,
-  warnings: Warnings,
+  doubts: Doubts,
 ): void {
   for (const key of Object.keys(states))
-    if (key !== '*' && !key.startsWith('#')) auditStateName(machine, '`states`', key, warnings);
+    if (key !== '*' && !key.startsWith('#') && !hasState(machine, key))
+      doubts.add(
+        'unknown-name',
+        `\`states\` names ${key}, which is not a state${suggestion(key, stateNamesOf(machine))}`,
+        key,
+      );
   const types = eventDescriptorsIn(machine.root);
   for (const type of Object.keys(events))
     if (!type.startsWith('xstate.') && !isDescribed(type, types))
-      warnings.add(`\`events\` names ${type}, which is not an event${suggestion(type, types)}`);
+      doubts.add(
+        'unknown-name',
+        `\`events\` names ${type}, which is not an event${suggestion(type, types)}`,
+        type,
+      );
 }

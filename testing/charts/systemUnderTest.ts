@@ -8,7 +8,7 @@ import type {
 } from 'xstate';
 import type { RaftError } from '../../actors/raftError.js';
 import { type AfterEventType, afterEventType } from '../../machines/xstate/xstateInternals.js';
-import type { WarningOptions, Warnings } from '../../properties/search/warnings.js';
+import type { DoubtOptions, Doubts } from '../../properties/search/doubts.js';
 import { messageOf } from './formatState.js';
 import type { ModelState } from './model/model.js';
 
@@ -43,6 +43,15 @@ export function waitOf(ms: number): EventObject {
   return { ...waitEvent, ms } as EventObject;
 }
 
+/** What the function that creates a system under test gets. */
+export interface SutTools {
+  /**
+   * Returns a promise for the result of the chart's actor `id`. The test settles it just before it
+   * calls `send` with that result: in time, late, after a newer request, or with an error.
+   */
+  request<Output = any>(this: void, id: string): Promise<Output>;
+}
+
 /** The system under test, one per path. Its methods are awaited, and an error fails the path. */
 export interface Sut<M extends AnyStateMachine> {
   /**
@@ -52,7 +61,9 @@ export interface Sut<M extends AnyStateMachine> {
    * that the machine ignores, it may reject as `execute` does, with the reason `unhandled`.
    */
   send(event: EventFromLogic<M>, time: { readonly afterMs: number }): unknown;
-  /** Compares the system with the machine's current state, and throws if they differ. */
+  /**
+   * Compares the system with the machine's current state. If they differ, throw or return false.
+   */
   check(expected: SnapshotFrom<M>): unknown;
   /** If set, the `meta.test` of each active state is called with this value and the snapshot. */
   readonly testContext?: unknown;
@@ -62,12 +73,21 @@ export interface Sut<M extends AnyStateMachine> {
 
 /** A system as `adaptSystem` presents it. `next` is the machine's state after the event. */
 export interface AnySut extends Omit<Sut<AnyStateMachine>, 'send'> {
-  send(event: EventObject, time: { readonly afterMs: number }, next: AnyMachineSnapshot): unknown;
+  send(
+    event: EventObject,
+    time: { readonly afterMs: number },
+    next: AnyMachineSnapshot,
+    isLate?: boolean,
+  ): unknown;
+  /** Receives the doubts of the path. */
+  readonly doubts: Doubts;
+  /** Whether the test itself settles the request that `result` ends. */
+  settles(result: EventObject): boolean;
   /** Whether the system is known to have no way to let time pass. */
   readonly lacksClock?: boolean;
 }
 
-export interface RunOptions extends WarningOptions {
+export interface RunOptions extends DoubtOptions {
   /** Ends the test: the current system stops, and the test rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
@@ -112,7 +132,8 @@ function abortable(sut: AnySut, signal: AbortSignal): AnySut {
     });
   };
   return {
-    send: (event, time, next) => call(() => sut.send(event, time, next)),
+    ...sut,
+    send: (event, time, next, isLate) => call(() => sut.send(event, time, next, isLate)),
     check: (expected) => call(() => sut.check(expected)),
   };
 }
@@ -131,11 +152,6 @@ export function allowUnhandled(sent: unknown, { lines }: Pick<ModelState, 'lines
 
 export function isThenable(value: unknown): boolean {
   return typeof (Object(value) as { then?: unknown }).then === 'function';
-}
-
-/** Returns the options for replaying a path, which adds its warnings to `warnings`. */
-export function withWarnings<T extends RunOptions>(options: T, warnings: Warnings): T {
-  return { ...options, onWarning: (message: string) => warnings.add(message) };
 }
 
 /** Calls `send` without the warning that XState prints if a finished actor is sent `event`. */

@@ -53,7 +53,7 @@ function sut(machine = order): Sut<Order> {
 const options: TestPathsOptions<Order> = {
   events: ({ context }) =>
     context.paid > 20 ? [] : [{ type: 'pay', amount: 4 }, { type: 'audit' }, { type: 'cancel' }],
-  sut,
+  sut: () => sut(),
   unreachable,
 };
 
@@ -71,7 +71,7 @@ describe('testPaths', () => {
   it('fails with the name of a transition that was never taken', async () => {
     const events = () => [{ type: 'cancel' } as const];
     await expect(testPaths(order, { ...options, events })).rejects.toThrow(
-      'open: pay line 2 was never taken: add events that take it, or list it as unreachable',
+      'the transition open: pay line 2 was never reached',
     );
   });
 
@@ -92,14 +92,19 @@ describe('testPaths', () => {
   });
 
   it('fails with the shortest path to a state that violates the invariant', async () => {
-    const invariant = ({ context }: { context: { paid: number } }) => context.paid < 8;
-    await expect(testPaths(order, { ...options, invariant })).rejects.toThrow(
-      'the invariant does not hold after pay {"amount":4} → pay {"amount":4}',
+    const Small = ({ context }: { context: { paid: number } }) => context.paid < 8;
+    await expect(testPaths(order, { ...options, invariants: { Small } })).rejects.toThrow(
+      'Small does not hold after pay {"amount":4} → pay {"amount":4}',
     );
   });
 
   it('reports that there are more states than `limit`', async () => {
-    const truncated = testPaths(order, { ...options, limit: 2, onWarning() {} });
-    await expect(truncated).rejects.toThrow('2 states, and there are more');
+    await expect(testPaths(order, { ...options, limit: 2 })).rejects.toThrow('stopped at 2 states');
+    const coverage = await testPaths(order, {
+      ...options,
+      limit: 2,
+      waive: ['limit', 'unreached'],
+    });
+    expect(coverageText(coverage)).toContain('2 states, and there are more');
   });
 });

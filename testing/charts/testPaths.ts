@@ -18,6 +18,7 @@
  * - pairPaths.ts continues after each step, to find faults in state that `check` cannot see.
  * - separatingPaths.ts continues until a wrong context would show in the state value.
  * - probePaths.ts tries the boundaries of guards, and late results of cancelled actors.
+ * - requests.ts settles the promises of the system.
  * - budget.ts selects the most valuable paths.
  * - replay.ts sends a path to the system, and shrink.ts shortens a path that failed.
  * - graphReplay.ts sends a path of `xstate/graph`.
@@ -28,7 +29,7 @@
  * - Every path can be replayed: its snapshots come from stepping the machine along that path.
  * - Timers fire in order of due time, and only a running actor's events change the model.
  * - `testPaths` passes only if each transition is either taken or listed in `unreachable`, not
- *   both. If `stepsMax` leaves a transition out, that is a warning.
+ *   both. Otherwise it is undecided (properties/search/doubts.ts).
  *
  * Limits: exploration stops at `limit` states, so a machine with an unbounded context needs
  * `abstract`. Only the first state with a given abstraction is explored further. Invoked actors
@@ -38,12 +39,13 @@
  * This folder also holds `createTestCluster`, a deterministic cluster that can serve as the SUT,
  * and the contract suites for the pluggable interfaces (contracts/).
  */
-import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
-import { assertTestOptions, type OptionNames, Warnings } from '../../properties/search/warnings.js';
-import type { System } from './adaptSystem.js';
-import { type Coverage, coverageText } from './coverage.js';
+import type { AnyStateMachine, EventFromLogic } from 'xstate';
+import { assertConditions } from '../../properties/search/conditions.js';
+import { assertTestOptions, Doubts, type OptionNames } from '../../properties/search/doubts.js';
+import type { SystemFactory } from './adaptSystem.js';
+import type { Coverage } from './coverage.js';
 import type { ExploredPaths } from './explore.js';
-import { eventsText } from './formatState.js';
+import { type Conditions, holdsAfter, whenText } from './pathConditions.js';
 import { type PathOptions, pathOptionNames, planTests } from './paths.js';
 import type { TestEvent } from './systemUnderTest.js';
 
@@ -52,20 +54,20 @@ export interface TestPathsOptions<
   E extends readonly TestEvent<M>[] = readonly EventFromLogic<M>[],
 > extends PathOptions<M, E> {
   /** Creates a fresh system under test. */
-  sut(): System<M> | Promise<System<M>>;
-  /** A condition that must be true in every reachable state of the machine. */
-  invariant?(snapshot: SnapshotFrom<M>): boolean;
+  readonly sut: SystemFactory<M>;
+  /** Conditions by name. Each must be true in every reachable state of the machine. */
+  readonly invariants?: Conditions<M>;
 }
 
 const optionNames: OptionNames<TestPathsOptions<AnyStateMachine>> = {
   ...pathOptionNames,
   sut: true,
-  invariant: true,
+  invariants: true,
 };
 
 /**
  * Replays all paths sequentially. Rejects with `PathFailed` if the system diverges from its
- * machine, with {@link InvariantFailed}, or with {@link NotAllTaken}.
+ * machine, with {@link InvariantFailed}, or with `Undecided`.
  *
  * @example
  * ```ts
@@ -78,7 +80,6 @@ const optionNames: OptionNames<TestPathsOptions<AnyStateMachine>> = {
  *   states: { out: { on: { login: 'in' } }, in: { on: { logout: 'out' } } },
  * });
  * const coverage = await testPaths(session, {
- *   strict: true,
  *   sut() {
  *     let isIn = false; // The system under test.
  *     return {
@@ -95,53 +96,30 @@ export async function testPaths<M extends AnyStateMachine, const E extends reado
   options: TestPathsOptions<NoInfer<M>, E>,
 ): Promise<Coverage> {
   assertTestOptions('testPaths', options, optionNames);
-  const warnings = new Warnings(options);
-  const plan = planTests(machine, options as never, warnings);
-  if (options.invariant !== undefined)
-    await assertInvariant(plan.explored, (snapshot) => options.invariant!(snapshot), warnings);
-  for (const testCase of plan.cases) await plan.test(testCase, () => options.sut(), warnings);
-  if (plan.problems.length > 0)
-    throw new NotAllTaken({ ...plan.searchCoverage, warnings: warnings.messages }, plan.problems);
-  warnings.assertNone();
-  return { ...plan.coverage, warnings: warnings.messages };
+  const { invariants = {} } = options;
+  assertConditions({ invariants });
+  const doubts = new Doubts(options);
+  const plan = planTests(machine, options as never, doubts);
+  assertInvariants(plan.explored, invariants as never);
+  for (const testCase of plan.cases) await plan.test(testCase, options.sut.bind(options), doubts);
+  doubts.assertNone();
+  return plan.coverage;
 }
 
-/** Thrown if a reachable state violates the `invariant` option. */
+/** Thrown if a reachable state violates one of the `invariants`. */
 export class InvariantFailed extends Error {}
 
-/** Thrown if a transition was never taken, or if one listed in `unreachable` was taken. */
-export class NotAllTaken extends Error {
-  readonly coverage: Coverage;
-  constructor(coverage: Coverage, problems: readonly string[]) {
-    super(`${problems.join('\n')}\n${coverageText(coverage)}`);
-    this.name = 'NotAllTaken';
-    this.coverage = coverage;
-  }
-}
-
 /** Checks every explored state, nearest first, whichever paths are selected for the system. */
-async function assertInvariant(
+function assertInvariants(
   { shortestPaths, graph }: ExploredPaths,
-  invariant: (snapshot: any) => unknown,
-  warnings: Warnings,
-): Promise<void> {
+  invariants: Conditions<AnyStateMachine>,
+): void {
   const edgePaths = [...graph.values()].flat().map(({ path }) => path);
   const all = new Set([...shortestPaths.values(), ...edgePaths]);
   // A path that repeats an event passes through further states.
   for (const { previous } of all) if (previous !== undefined) all.add(previous);
-  const results = new Set<unknown>();
-  for (const path of [...all].sort((a, b) => a.length - b.length)) {
-    const result = await invariant(path.state.snapshot);
-    results.add(result ? true : result);
-    if (result !== false) continue;
-    const events = eventsText(path.steps.map(({ event }) => event));
-    throw new InvariantFailed(
-      `the invariant does not hold ${events === '' ? 'at the beginning' : `after ${events}`}`,
-    );
-  }
-  // An invariant that only asserts returns undefined in every state.
-  if (results.size === 1) results.delete(undefined);
-  results.delete(true);
-  for (const result of results)
-    warnings.add(`\`invariant\` returned ${String(result) || "''"}, but only false fails the test`);
+  for (const path of [...all].sort((a, b) => a.length - b.length))
+    for (const [name, invariant] of Object.entries(invariants))
+      if (!holdsAfter(path, name, invariant))
+        throw new InvariantFailed(`${name} does not hold ${whenText(path)}`);
 }

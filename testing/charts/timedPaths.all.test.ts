@@ -87,18 +87,21 @@ describe.each(Object.entries(generators))('%s', (_, generate) => {
     await expect(generate(() => plainSut(program(bug)))).rejects.toThrow(/wait \d+ ms.*: it is/u);
   });
 
-  it('gives an asynchronous program a tenth of the delay, unless toleranceMs is set', async () => {
+  it('finds an early deadline in an async program, unless toleranceMs allows it', async () => {
     const early = (limitMs: number) => () => {
       const sut = plainSut(program('', limitMs));
       return { ...sut, check: async (expected: never) => sut.check(expected) };
     };
-    await generate(early(27_000));
-    await expect(generate(early(26_999))).rejects.toThrow('it is expired');
-    await expect(generate(early(29_999), { toleranceMs: 0 })).rejects.toThrow('it is expired');
+    await generate(early(27_000), { toleranceMs: 3_000 });
+    await expect(generate(early(26_999), { toleranceMs: 3_000 })).rejects.toThrow('it is expired');
+    await expect(generate(early(29_999))).rejects.toThrow('it is expired');
   });
 
   it('lets no time pass between events if timing is off', async () => {
-    await generate(() => plainSut(program('ignores a touch')), { timing: false });
+    await generate(() => plainSut(program('ignores a touch')), {
+      timing: false,
+      waive: ['unreached'],
+    });
   });
 
   it('finds an early deadline in a program that throws on unknown events', async () => {
@@ -127,9 +130,7 @@ describe.each(Object.entries(generators))('%s', (_, generate) => {
         check: correct.check,
       };
     };
-    const onWarning = (message: string) =>
-      expect(message).toMatch(/deadlines were not tested|no run took .*\.after\./u);
-    await generate(sut, { onWarning });
+    await generate(sut, { waive: ['deadlines', `unreached:open: ${timerType} line 1`] });
   });
 
   it('accepts an actor that is sent the events of its timers', async () => {

@@ -12,7 +12,6 @@ import { PathFailed } from './pathFailedError.js';
 import {
   type AnySut,
   allowUnhandled,
-  isThenable,
   type RunOptions,
   runAndStop,
   waitEvent,
@@ -24,8 +23,8 @@ export interface TimingOptions {
   /** Whether time passes between events, to test deadlines (default true). */
   readonly timing?: boolean;
   /**
-   * How early a timer may fire without failing the test, in ms. The default is 0 for a synchronous
-   * system. For an asynchronous system it is a tenth of the delay, and at least 250.
+   * How early a timer may fire without failing the test, in ms (default 0). Set it if the system's
+   * clock also advances while it handles an event.
    */
   readonly toleranceMs?: number;
 }
@@ -57,7 +56,8 @@ export function replayTimed(
 ): Promise<readonly ModelState[]> {
   return runAndStop(system, options, async (sut) => {
     if (system.lacksClock === true) {
-      options.onWarning?.(
+      system.doubts.add(
+        'deadlines',
         'deadlines were not tested; add `wait` beside `events`, or set `timing: false`',
       );
       return [model.initialState()];
@@ -74,7 +74,8 @@ export function replayTimed(
       );
     }
     if (replay.cannotWait && options.signal?.aborted !== true) {
-      options.onWarning?.(
+      system.doubts.add(
+        'deadlines',
         'some deadlines were not tested, because `send` does not let exactly `afterMs` pass ' +
           'for every event; change `send`, or set `timing: false`',
       );
@@ -107,9 +108,8 @@ class TimedReplay {
   readonly states: ModelState[] = [];
   readonly #model: Model;
   readonly #sut: AnySut;
-  readonly #toleranceMs: number | undefined;
+  readonly #toleranceMs: number;
   #state: ModelState;
-  #isAsynchronous = false;
   /** Time that the system refused to wait via `waitEvent`. It is added to the next `afterMs`. */
   #deferredWaitMs = 0;
   /** The total of all waits so far. */
@@ -120,7 +120,7 @@ class TimedReplay {
   /** Set if the system cannot let time pass without firing a timer. The path then ends. */
   cannotWait = false;
 
-  constructor(model: Model, sut: AnySut, toleranceMs: number | undefined) {
+  constructor(model: Model, sut: AnySut, toleranceMs = 0) {
     this.#model = model;
     this.#sut = sut;
     this.#toleranceMs = toleranceMs;
@@ -178,10 +178,8 @@ class TimedReplay {
     // With no timer pending, wait only briefly. A wrongly uncancelled timer must not expire yet,
     // because its expiry could go unnoticed.
     if (timers.length === 0) return Math.max(2, this.#longestDelayMs / 4);
-    const toleranceOf = (delayMs: number) =>
-      this.#toleranceMs ?? (this.#isAsynchronous ? Math.max(250, delayMs / 10) : 0);
     const safeMs = timers.reduce(
-      (min, { dueMs, delayMs }) => Math.min(min, dueMs - 1 - toleranceOf(delayMs)),
+      (min, { dueMs }) => Math.min(min, dueMs - 1 - this.#toleranceMs),
       Number.POSITIVE_INFINITY,
     );
     return Math.floor(safeMs - nowMs);
@@ -242,16 +240,11 @@ class TimedReplay {
 
   #send(event: EventObject, afterMs: number): unknown {
     const send = () => this.#sut.send(event, { afterMs }, this.#state.snapshot);
-    return this.#detectAsync(event === waitEvent ? withoutStoppedWarning(event, send) : send());
+    return event === waitEvent ? withoutStoppedWarning(event, send) : send();
   }
 
   #check(): unknown {
-    return this.#detectAsync(this.#sut.check(this.#state.snapshot));
-  }
-
-  #detectAsync(result: unknown): unknown {
-    this.#isAsynchronous ||= isThenable(result);
-    return result;
+    return this.#sut.check(this.#state.snapshot);
   }
 }
 

@@ -63,11 +63,8 @@ it.each<[string, object, string]>([
   expect((await failingTests({ ...counters, make })).join()).toContain(name);
 });
 
-it('warns of a write that its read cannot see, and fails then if it is strict', async () => {
+it('is undecided by a write that its read cannot see', async () => {
   const blind = { ...counters, make: () => ({ ...shardedCounters(), query: () => 0 }) };
-  const warnings: string[] = [];
-  expect(await failingTests({ ...blind, onWarning: (text) => warnings.push(text) })).toEqual([]);
-  expect(warnings).toEqual([expect.stringContaining('lost data goes unnoticed')]);
-  expect(await failingTests({ ...blind, strict: true })).toHaveLength(1);
-  expect(await failingTests({ ...counters, strict: true })).toEqual([]);
+  expect(await failingTests(blind)).toHaveLength(1);
+  expect(await failingTests({ ...blind, waive: ['unchecked'] })).toEqual([]);
 });

@@ -1,11 +1,7 @@
 /** The contract tests that any `Shardable` state machine must pass, in any test runner. */
 
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import {
-  assertTestOptions,
-  type WarningOptions,
-  Warnings,
-} from '../../properties/search/warnings.js';
+import { assertTestOptions, type DoubtOptions, Doubts } from '../../properties/search/doubts.js';
 import type {
   Shardable,
   ShardPiece,
@@ -18,7 +14,7 @@ import { type ContractTests, type Runner, registerTests } from './runner.js';
 type ShardableMachine = Shardable<any, any, any, any>;
 
 /** A shardable state machine, with a sample command and query for each shard. */
-export interface ShardableUnderTest<C = any, Q = any> extends WarningOptions {
+export interface ShardableUnderTest<C = any, Q = any> extends DoubtOptions {
   /** Creates an empty state machine. */
   readonly make: () => Shardable<C, any, Q, any>;
   /** Returns a command that stores data in `shard` only. */
@@ -60,12 +56,13 @@ const tests: ContractTests<ShardableUnderTest> = {
     const [first, second, third] = sampleShards(machine);
     const resultBefore = queryResult(test, machine, third!);
     assertTestOptions('shardableContract', test, { make: true, write: true, read: true });
-    const warnings = new Warnings(test);
+    const doubts = new Doubts(test);
     if (resultBefore === queryResult(test, test.make(), third!))
-      warnings.add(
+      doubts.add(
+        'unchecked',
         '`read` gives the same JSON before and after `write`, so lost data goes unnoticed',
       );
-    warnings.assertNone();
+    doubts.assertNone();
     machine.drop({ first: first!, last: second! });
     for (const shard of [first!, second!]) {
       const isEmpty = queryResult(test, machine, shard) === queryResult(test, test.make(), shard);

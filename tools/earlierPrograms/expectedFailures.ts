@@ -49,6 +49,14 @@ export const expectedFailures: readonly ExpectedFailure[] = [
     programs: [programsOf('testing/simulator-api')],
   },
   {
+    step: 'Write `invariants: { Name: condition }`.',
+    programs: [programsOf('testing/model-based-testing'), programsOf('testing/own-protocols')],
+  },
+  {
+    step: 'Read `doubts` of `Undecided` or of `checkChart`.',
+    programs: [programsOf('testing/check-a-chart')],
+  },
+  {
     step: 'Close the open ports of a server that has other credentials.',
     // The servers refuse to start, so the commands that use them fail too.
     programs: [

@@ -48,7 +48,6 @@ function part(lab, names) {
     await assertRaftAsync({
       make: (host) => new Raft(host),
       lab,
-      strict: true,
       reportDirectory: 'reports',
       ...options,
     });

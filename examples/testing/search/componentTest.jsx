@@ -3,25 +3,18 @@ import { testPaths } from 'raftchart/testing/charts';
 import { act } from 'react';
 import { createRoot } from 'react-dom/client';
 import { SearchBox } from './searchBox.jsx';
-import { events, loaded, loadFailed, searchChart } from './searchChart.js';
+import { events, searchChart } from './searchChart.js';
 
 globalThis.IS_REACT_ACT_ENVIRONMENT = true;
 
-async function sut() {
+async function sut({ request }) {
   const container = document.body.appendChild(document.createElement('div'));
   const root = createRoot(container);
-  const requests = [];
-  const load = () => new Promise((resolve, reject) => requests.push({ resolve, reject }));
+  const load = () => request('load');
   await act(async () => root.render(<SearchBox load={load} />));
   return {
-    async send({ type, isStale }) {
-      const request = requests.at(isStale ? -2 : -1);
-      await act(async () => {
-        if (type === loaded) request.resolve();
-        else if (type === loadFailed) request.reject(new Error('offline'));
-        else container.querySelector(`[name=${type}]`).click();
-      });
-    },
+    // The test settles each request itself, so the event of a result only has to be rendered.
+    send: ({ type }) => act(async () => container.querySelector(`[name="${type}"]`)?.click()),
     check({ value }) {
       const status = container.querySelector('output').textContent;
       if (status !== value) throw new Error(`the component shows ${status}`);
@@ -33,7 +26,7 @@ async function sut() {
   };
 }
 
-const result = testPaths(searchChart, { events, sut, lateResults: true, strict: true });
+const result = testPaths(searchChart, { events, sut });
 const summarize = ({ transitions }) => `${Object.keys(transitions).length} transitions taken`;
 const text = await result.then(summarize, String);
 document.body.appendChild(document.createElement('pre')).textContent = text;

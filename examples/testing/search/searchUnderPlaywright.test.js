@@ -39,20 +39,25 @@ after(async () => {
 });
 
 /** Opens the page. Its requests stay pending until the chart sends their result. */
-async function openSearch() {
+async function openSearch({ request }) {
   const status = page.getByRole('status');
   let onRequest;
-  const requests = [];
-  await page.route('**/results', (route) => onRequest(route));
+  let onResponse;
+  await page.route('**/results', async (route) => {
+    const result = request('load').then(
+      () => 200,
+      () => 500,
+    );
+    onRequest();
+    const code = await result;
+    await Promise.all([page.waitForResponse('**/results'), route.fulfill({ status: code })]);
+    onResponse();
+  });
   await page.goto(url);
   return {
-    async send({ type, isStale }) {
+    async send({ type }) {
       if (type === loaded || type === loadFailed) {
-        const response = page.waitForResponse('**/results');
-        await (await requests.at(isStale ? -2 : -1)).fulfill({
-          status: type === loaded ? 200 : 500,
-        });
-        await response;
+        await new Promise((resolve) => (onResponse = resolve));
         // A late result changes nothing that a test could wait for, so let the page render.
         await page.evaluate(
           'new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))',
@@ -60,9 +65,9 @@ async function openSearch() {
         return;
       }
       const startsRequest = type === 'search' && (await status.textContent()) !== 'loading';
-      if (startsRequest) requests.push(new Promise((resolve) => (onRequest = resolve)));
+      const requested = startsRequest && new Promise((resolve) => (onRequest = resolve));
       await page.getByRole('button', { name: type }).dispatchEvent('click');
-      await requests.at(-1);
+      await requested;
     },
     check: ({ value }) => status.filter({ hasText: value }).waitFor(),
     stop: () => page.unrouteAll(),
@@ -70,12 +75,7 @@ async function openSearch() {
 }
 
 // Steps in a browser are slow, so pairs of steps get a small budget.
-for (const path of paths(searchChart, {
-  events,
-  lateResults: true,
-  pairStepsMax: 20,
-  strict: true,
-}))
+for (const path of paths(searchChart, { events, pairStepsMax: 20 }))
   void test(`the page, after ${path.description}`, () => path.test(openSearch));
 
 void test('the component follows its chart', async () => {

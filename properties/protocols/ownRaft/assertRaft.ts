@@ -24,14 +24,14 @@ import type { Run } from '../../../sim/run.js';
 import { benign, type Schedule } from '../../../sim/schedule.js';
 import type { LawBroken } from '../../search/assertLaws.js';
 import { campaign } from '../../search/campaign.js';
-import { minimize, removeElements } from '../../search/minimize.js';
 import {
   assertTestOptions,
+  type DoubtOptions,
+  Doubts,
   type OptionNames,
   suggestion,
-  type WarningOptions,
-  Warnings,
-} from '../../search/warnings.js';
+} from '../../search/doubts.js';
+import { minimize, removeElements } from '../../search/minimize.js';
 import type { Lab } from '../labScenarios/lab/lab.js';
 import type { Scenario } from '../labScenarios/lab/scenario.js';
 import { raftScenarios } from '../labScenarios/raft/raftScenarios.js';
@@ -47,7 +47,7 @@ import { type LabPart, labParts, type MakePeer } from './raftPeer.js';
 import { type Replay, realClockNote, repeatRemedy } from './realClockNote.js';
 
 /** The options of {@link assertRaftAsync}. */
-export interface RaftTestOptions extends WarningOptions {
+export interface RaftTestOptions extends DoubtOptions {
   /** Creates a server, at its first start and after each crash. */
   readonly make: MakePeer;
   /** The last part to test: 2A elections, 2B the log, 2C persistence, 2D snapshots (default). */
@@ -74,7 +74,6 @@ export interface RaftTestResult {
   readonly scenarios: readonly string[];
   /** For each situation, the number of random runs in which it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
-  readonly warnings: readonly string[];
 }
 
 type Test = RaftTestOptions & { readonly lab: LabPart; readonly seed: number };
@@ -122,16 +121,16 @@ const smallFaultCount = 4;
  * import { type AsyncRaftHost, type AsyncRaftPeer, assertRaftAsync } from 'raftchart/properties';
  *
  * export async function testElections(make: (host: AsyncRaftHost) => AsyncRaftPeer) {
- *   await assertRaftAsync({ make, lab: '2A', strict: true, reportDirectory: 'reports' });
+ *   await assertRaftAsync({ make, lab: '2A', reportDirectory: 'reports' });
  * }
  * ```
  */
 export async function assertRaftAsync(options: RaftTestOptions): Promise<RaftTestResult> {
   assertTestOptions('assertRaftAsync', options, optionNames);
-  return await runAsynchronously(testRaft(options, new Warnings(options)));
+  return await runAsynchronously(testRaft(options, new Doubts(options)));
 }
 
-function* testRaft(options: RaftTestOptions, warnings: Warnings): SlicedTest<RaftTestResult> {
+function* testRaft(options: RaftTestOptions, doubts: Doubts): SlicedTest<RaftTestResult> {
   const { make, lab = '2D', runs = 2_000, seed = 1, replay } = options;
   if (typeof make !== 'function')
     throw new TypeError('make must be a function that creates a server');
@@ -146,7 +145,6 @@ function* testRaft(options: RaftTestOptions, warnings: Warnings): SlicedTest<Raf
       runs: 1,
       scenarios: [],
       sometimes: replayCase(test, replay).sometimes,
-      warnings: warnings.messages,
     };
   const scenarios = selectScenarios(test);
   if (runs + scenarios.length === 0)
@@ -154,22 +152,21 @@ function* testRaft(options: RaftTestOptions, warnings: Warnings): SlicedTest<Raf
   if (test.rounds !== undefined && !(Array.isArray(test.rounds) && scenarios.length === 1))
     throw new RangeError('rounds must be a list of numbers, and needs exactly one of `scenarios`');
   if (electionTimes(make).join() !== electionTimes(make).join()) {
-    warnings.add(`runs with the same seed differ: ${repeatRemedy}`);
-    warnings.assertNone();
+    doubts.add('chance', `runs with the same seed differ: ${repeatRemedy}`);
+    doubts.assertNone();
   }
-  const sometimes = runs > 0 ? yield* search(test, runs, warnings) : {};
+  const sometimes = runs > 0 ? yield* search(test, runs, doubts) : {};
   if (scenarios.length > 0) showProgress(test, 'running the scenarios');
   for (const scenario of scenarios) {
     yield;
     if (!new PeerLab(make, scenario, seed).play(test.rounds).ok)
       throw scenarioFailure(test, scenario);
   }
-  warnings.assertNone();
+  doubts.assertNone();
   return {
     runs,
     scenarios: scenarios.map(({ name }) => name),
     sometimes,
-    warnings: warnings.messages,
   };
 }
 
@@ -206,7 +203,7 @@ function selectScenarios({ lab, scenarios }: Test): readonly Scenario<Lab>[] {
 function* search(
   test: Test,
   runs: number,
-  warnings: Warnings,
+  doubts: Doubts,
 ): SlicedTest<RaftTestResult['sometimes']> {
   const { make, lab, seed } = test;
   const play = (testCase: Case<unknown>): Run => {
@@ -241,7 +238,7 @@ function* search(
     const effect = name.endsWith('getLog')
       ? ', so log matching and leader completeness were not checked'
       : '';
-    if (!(name in sometimes)) warnings.add(`no run had ${name}${effect}`);
+    if (!(name in sometimes)) doubts.add('unreached', `no run had ${name}${effect}`, name);
   }
   return sometimes;
 }

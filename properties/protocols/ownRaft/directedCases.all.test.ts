@@ -136,5 +136,6 @@ it('a correct Raft passes, although it handles only one request in 60 ms', async
       (queue = queue.then(() => sleep(60)).then(() => receive(request, from)));
     return raft;
   };
-  expect(await assertRaftAsync({ make, runs: 1, scenarios: [] })).toMatchObject({ runs: 1 });
+  const { runs } = await assertRaftAsync({ make, runs: 1, scenarios: [], waive: ['unreached'] });
+  expect(runs).toBe(1);
 });

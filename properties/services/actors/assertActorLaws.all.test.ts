@@ -57,7 +57,7 @@ const search: ActorSearch<{ order: typeof order }> = {
   activities: { charge: { output: fc.integer({ min: 1, max: 9 }) }, print: { error: false } },
   runs: 12,
   servers: 1,
-  onWarning() {},
+  waive: ['unreached'],
 };
 
 describe('the search of replicated actors', () => {
@@ -123,15 +123,16 @@ describe('the search of replicated actors', () => {
           return instances.every(({ snapshot }) => snapshot.context.text === '1234');
         },
       },
-      onWarning() {},
+      waive: ['unreached', 'unknown-name:pay'],
     });
     expect(hasResumed).toBe(true);
   });
 
   it('reaches the states behind outputs, errors and timeouts, and names the others', () => {
-    const { unreached, warnings } = assertActorLaws({
+    const { unreached } = assertActorLaws({
       ...search,
       unreachable: { 'order.refunded': 'no client asks for it' },
+      waive: ['unreached:order.open: refund line 1'],
       invariants: {
         'the amount was charged': ({ instances, attempts }) =>
           instances.every(
@@ -154,8 +155,7 @@ describe('the search of replicated actors', () => {
       states: ['order.refunded'],
       transitions: ['order.open: refund line 1'],
     });
-    expect(warnings).toEqual(['no run reached these transitions: order.open: refund line 1']);
-    expect(() => searchActors({ ...search, runs: 1, strict: true })).toThrow('order.refunded');
+    expect(() => searchActors({ ...search, runs: 1, waive: [] })).toThrow('order.refunded');
   });
 
   // Another event delays the attempt into its fault with seed 1, and speeds it up with seed 5.
@@ -301,9 +301,9 @@ describe('the search of replicated actors', () => {
     expect(() => searchActors({ ...search, activities: { charge: {} } })).toThrow(
       /"print" is async/u,
     );
-    const invariants = { late: () => Promise.resolve(false) };
+    const invariants = { late: (() => Promise.resolve(false)) as never };
     const { found } = searchActors({ ...search, invariants, shrinkRunsMax: 0 });
-    expect(found?.violation.detail).toBe('the condition must not be async');
+    expect(found?.violation.detail).toContain('late must return true or false, but it is async');
   });
 
   it('is named by the searches that cannot finish an async activity', () => {

@@ -54,13 +54,9 @@ import {
   type SearchResult,
 } from '../../search/assertLaws.js';
 import type { Case } from '../../search/campaign.js';
+import { assertConditions } from '../../search/conditions.js';
+import { assertTestOptions, Doubts, type OptionNames } from '../../search/doubts.js';
 import { eventDescriptorsIn, isDescribed } from '../../search/eventDescriptors.js';
-import {
-  assertTestOptions,
-  type OptionNames,
-  unreachedWarnings,
-  Warnings,
-} from '../../search/warnings.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload, type MachineWorkloadOptions } from '../shards/machineWorkload.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
@@ -109,7 +105,7 @@ export interface ActorSearch<Ms extends MachinesByName, OtherCommand = never>
   extends PlayedSearch<Ms>,
     Pick<
       Search,
-      'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory' | 'strict' | 'onWarning'
+      'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory' | 'strict' | 'waive'
     > {
   /**
    * Generates the events that clients send, each with the machine and key of its instance. With
@@ -131,7 +127,6 @@ export interface ActorSearch<Ms extends MachinesByName, OtherCommand = never>
 
 export interface ActorSearchResult extends SearchResult<readonly unknown[]> {
   readonly unreached: Unreached;
-  readonly warnings: readonly string[];
 }
 
 const defaultSettleMs = 15_000;
@@ -158,10 +153,8 @@ export function searchActors<Ms extends MachinesByName>(
 ): ActorSearchResult {
   const { machines, command, groups = 1, servers, faults, settleMs = defaultSettleMs } = search;
   assertTestOptions('searchActors', search, optionNames);
-  const warnings = new Warnings(search);
-  for (const name of ['invariants', 'eventually'] as const)
-    if (typeof search[name] === 'function')
-      warnings.add(`\`${name}\` is ignored, because it is a function and not { Name: function }`);
+  const doubts = new Doubts(search);
+  assertConditions({ invariants: search.invariants, eventually: search.eventually });
   if (!Number.isInteger(groups) || groups < 1 || groups > 9)
     throw new RangeError(`groups: ${groups} is not a whole number from 1 to 9`);
   const { workers = 0 } = search;
@@ -189,9 +182,13 @@ export function searchActors<Ms extends MachinesByName>(
       !event.type.startsWith('@') &&
       !isDescribed(event.type, eventDescriptorsIn(root))
     )
-      warnings.add(`${machine} has no transition for the event ${event.type}`);
+      doubts.add(
+        'unknown-name',
+        `${machine} has no transition for the event ${event.type}`,
+        event.type,
+      );
   }
-  warnings.assertNone();
+  doubts.assertNone();
   const schedules = actorSchedules({
     machines,
     release,
@@ -205,10 +202,12 @@ export function searchActors<Ms extends MachinesByName>(
   const play = (testCase: Case<Requests>) => runCase(search, testCase, simulateGroups, coverage);
   const result = runSearch({ failuresMax: 1, runs: 100, ...search, schedules, play });
   const { unreached } = coverage;
-  if (result.found === undefined)
-    for (const text of unreachedWarnings({ ...unreached }, search.unreachable)) warnings.add(text);
-  warnings.assertNone();
-  return { ...result, unreached, warnings: warnings.messages };
+  if (result.found === undefined) {
+    doubts.addUnreached('state', unreached.states, search.unreachable);
+    doubts.addUnreached('transition', unreached.transitions, search.unreachable);
+    doubts.assertNone();
+  }
+  return { ...result, unreached };
 }
 
 /** Throws if the commands never start a workflow, since every run would pass without testing it. */
@@ -250,7 +249,6 @@ function assertWorkflowsStart(
  *     event: fc.constant({ type: 'pay' }),
  *   }),
  *   unreachable: { 'order.refunded': 'no transition leads there' },
- *   strict: true,
  *   runs: 1, // Use hundreds in a real test.
  * });
  * console.log(unreached.states.join()); // order.refunded
@@ -302,6 +300,7 @@ export function playActors<Ms extends MachinesByName>(
   testCase: Case<readonly unknown[]> | Readonly<Record<'seed' | 'servers', number>>,
 ): Run {
   assertTestOptions('playActors', search, optionNames);
+  assertConditions({ invariants: search.invariants, eventually: search.eventually });
   if ('schedule' in testCase) return runCase(search, testCase, simulateGroups);
   const schedule = { deviations: [], ...testCase } as unknown as GroupsSchedule<Requests>;
   return runCase(search, { schedule, seed: testCase.seed }, simulateGroups);

@@ -10,6 +10,7 @@ import type { InstanceViews } from '../../../services/replicated/reads/instanceV
 import type { ListedInstance, MachinesByName } from '../../../services/replicated/replicate.js';
 import { publicNameOf } from '../../../services/replicated/step/machineVersions.js';
 import type { AppliedInGroup, GroupsLaw } from '../../../sim/groups/groupsLaw.js';
+import { forConditions, holds } from '../../search/conditions.js';
 import type { ActivityAttempt } from './activitySimulator.js';
 import type { ReceivedReply } from './receivedReplies.js';
 
@@ -22,9 +23,9 @@ export interface ActorsState<Ms extends MachinesByName = MachinesByName> {
   readonly replies?: readonly ReceivedReply[];
 }
 
-/** Conditions by name. A condition is violated if it returns false or throws. */
+/** Conditions by name. A condition holds only if it returns `true`. */
 export type ActorInvariants<Ms extends MachinesByName = MachinesByName> = Readonly<
-  Record<string, (state: ActorsState<Ms>) => unknown>
+  Record<string, (state: ActorsState<Ms>) => boolean>
 >;
 
 interface Observed {
@@ -128,13 +129,17 @@ export class InstanceObserver implements ActorsState {
 /** Returns an instance whose snapshot is built on first use, since most are never read. */
 function listedOf(instance: Instance, views: InstanceViews): ListedInstance<MachinesByName> {
   const { machine, key } = parseAddress(instance.address);
-  const { original } = views.release().machines.get(machine)!.chart;
+  const { machines } = views.release();
+  const { original } = machines.get(machine)!.chart;
   let snapshot: ListedInstance<MachinesByName>['snapshot'] | undefined;
   return {
     machine: publicNameOf(views.release(), machine),
     key,
     get snapshot() {
-      return (snapshot ??= resolveSnapshot(original, views.stateOf(instance)));
+      return (snapshot ??= forConditions(
+        resolveSnapshot(original, views.stateOf(instance)),
+        Array.from(machines.values(), ({ chart }) => chart.original),
+      ));
     },
   };
 }
@@ -147,12 +152,11 @@ function textOf(value: unknown): string {
   return JSON.stringify(value, replace) ?? '';
 }
 
-function violationOf(condition: ActorInvariants[string], observer: InstanceObserver) {
+function violationOf(name: string, condition: ActorInvariants[string], observer: InstanceObserver) {
   try {
-    const result = condition(observer);
-    // A promise is truthy, so an async condition could never fail.
-    if (result instanceof Promise) return 'the condition must not be async';
-    return result === false ? `the condition is false${observer.describe()}` : undefined;
+    return holds(name, condition, observer)
+      ? undefined
+      : `the condition is false${observer.describe()}`;
   } catch (error) {
     return `${String(error)}${observer.describe()}`;
   }
@@ -168,7 +172,7 @@ export function invariantLaws(
       const count = observer.changeCount + observer.attempts.length + observer.replies.length;
       if (count === checkedCount) return undefined;
       checkedCount = count;
-      return violationOf(condition, observer);
+      return violationOf(name, condition, observer);
     };
     const watch = () => ({ sometimes: {}, appliedIn: check, ended: check });
     return { name, sentence: 'This invariant holds after every log entry.', watch };
@@ -182,7 +186,7 @@ export function livenessLaws(
   isExcused: () => boolean,
 ): GroupsLaw[] {
   return Object.entries(conditions).map(([name, condition]) => {
-    const check = () => (isExcused() ? undefined : violationOf(condition, observer));
+    const check = () => (isExcused() ? undefined : violationOf(name, condition, observer));
     const watch = () => ({ sometimes: {}, isWaiting: () => !!check(), allLeftAlone: check });
     return { name, sentence: 'This condition holds within settleMs of the last fault.', watch };
   });

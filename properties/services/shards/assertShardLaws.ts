@@ -30,7 +30,7 @@ import {
 } from '../../search/assertLaws.js';
 import { rejectingAsyncActivities } from '../../search/asyncActivities.js';
 import type { Case } from '../../search/campaign.js';
-import { assertTestOptions, type OptionNames } from '../../search/warnings.js';
+import { assertTestOptions, type OptionNames } from '../../search/doubts.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
@@ -39,7 +39,7 @@ import { MachineWorkload, operatorLoad } from './machineWorkload.js';
 export interface ShardSearch<C, R = unknown, Q = never, A = never>
   extends Pick<
     Search,
-    'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory' | 'strict' | 'onWarning'
+    'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory' | 'strict' | 'waive'
   > {
   /**
    * Creates the state machine under test, which is then wrapped with `sharded`. Its commands and

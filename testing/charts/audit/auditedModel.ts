@@ -4,12 +4,13 @@
  * - changes the previous state, or gives another result when it is repeated, except for ids;
  * - needs an actor that the model does not run, as when it reads that actor's snapshot.
  *
- * A search is complete only if it met no gap. Side effects are no gaps, but assumptions. So are
+ * A search is complete only if it met no gap. Side effects are no gaps, and neither are
  * opaque values that a step creates, such as functions and random ids: only the results of guards
  * tell them apart. The identities of all other objects are tracked, because `===` can see them.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { hostedActor, isCallbackLogic } from '../../../machines/xstate/xstateInternals.js';
+import type { DoubtKind, Doubts } from '../../../properties/search/doubts.js';
 import { isOpaque, type ValueKey, valueKey } from '../../../sim/valueKey.js';
 import { historyText } from '../formatState.js';
 import {
@@ -23,8 +24,8 @@ import {
 import { type ChildrenOptions, createModel } from '../model/createModel.js';
 import type { Model, ModelStart, ModelState } from '../model/model.js';
 import { ModelPlatform } from '../model/modelPlatform.js';
-import { Assumptions } from './assumptions.js';
 import { guardResults } from './guardResults.js';
+import { InternalEvents } from './internalEvents.js';
 import type { SupplyDelays } from './missingDelays.js';
 import { withZones } from './zones.js';
 
@@ -58,8 +59,12 @@ export const tokenPattern = /"(?:\\.|[^"\\])*"|[\d.]{7,}/gu;
 const uuidPattern = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gu;
 
 export class AuditedModel implements Model {
-  readonly gaps = new Set<string>();
-  readonly assumptions: Assumptions;
+  /** Whether the search may lack steps that a real actor takes. */
+  hasGap = false;
+  /** Whether a state had a child machine that the model does not run. */
+  hasIdleChild = false;
+  readonly doubts: Doubts;
+  readonly internalEvents: InternalEvents;
   /** What the steps have read: `the clock`, `a random number` or `a random id`. */
   readonly sources = new Set<string>();
   /** The types of the events that the test lists. */
@@ -91,13 +96,17 @@ export class AuditedModel implements Model {
   readonly #probes = new Map<EventObject, Probe>();
   #initial: AuditedState | undefined;
 
-  constructor(machine: AnyStateMachine, options: AuditOptions, supplyDelays: SupplyDelays) {
+  constructor(
+    machine: AnyStateMachine,
+    options: AuditOptions,
+    supplyDelays: SupplyDelays,
+    doubts: Doubts,
+  ) {
     this.#options = options;
-    this.assumptions = new Assumptions(machine);
+    this.doubts = doubts;
+    this.internalEvents = new InternalEvents(machine);
     const onMachine = (own: AnyStateMachine): void =>
-      supplyDelays(own, (name) =>
-        this.assumptions.messages.add(`the delay ${name} has no implementation`),
-      );
+      supplyDelays(own, (name) => this.#onMissing('delay', name));
     onMachine(machine);
     const model = createModel(machine, options, {
       platform: new ModelPlatform({
@@ -105,10 +114,15 @@ export class AuditedModel implements Model {
         onUuid: (uuid) => this.#uuids.add(uuid),
       }),
       allowsCrash: true,
-      onGap: (message) => this.#distrust(message),
-      onReplaced: (id) =>
-        this.assumptions.messages.add(`${childName({ id })} sends nothing once it is replaced`),
-      onAction: (action) => this.assumptions.onAction(action),
+      onGap: (message) => this.#distrust('not-modelled', message),
+      onReplaced: (id) => {
+        if (!isGeneratedId(id)) this.#onSharedId(id);
+      },
+      onAction: (action) => {
+        const { type, exec } = action;
+        if (exec === undefined && !type.startsWith('xstate.')) this.#onMissing('action', type);
+        this.internalEvents.onAction(action);
+      },
       sendOutside() {},
       onMachine,
       onRebuilt: (snapshot) => this.#adoptCopies(snapshot),
@@ -121,6 +135,17 @@ export class AuditedModel implements Model {
     return this.#inner.lines;
   }
 
+  /** Whether the search must start again with `children`. It then gets no further events. */
+  get needsChildren(): boolean {
+    const { children, from } = this.#options;
+    return this.hasIdleChild && children === undefined && from === undefined;
+  }
+
+  addGap(kind: DoubtKind, message: string): void {
+    this.hasGap = true;
+    this.doubts.add(kind, message);
+  }
+
   initialState(): ModelState {
     return (this.#initial ??= this.#audit('the start', undefined, () =>
       this.#inner.initialState(),
@@ -128,6 +153,7 @@ export class AuditedModel implements Model {
   }
 
   canReceive(state: ModelState, event: EventObject): boolean {
+    if (this.needsChildren) return false;
     // A callback is never done, unless the test lets it stand in for another actor.
     const endsCallback = state.pending.some(
       ({ id, logic }) => event.type === `xstate.done.actor.${id}` && isCallbackLogic(logic),
@@ -147,11 +173,20 @@ export class AuditedModel implements Model {
           .text.match(tokenPattern)
           ?.some((token) => this.#ids.has(token)) === true
       )
-        this.#distrust(`${event.type} carries a random id, which \`children\` cannot replay`);
-    // A function may create its payloads anew for each state, so they are no constants.
-    if (typeof this.#options.events === 'function')
-      for (const item of valueKey(event, withoutActors).references)
-        if (typeof item === 'object' && !this.#references.has(item)) this.#references.set(item, 0);
+        this.#distrust(
+          'chance',
+          `${event.type} carries a random id, which \`children\` cannot replay`,
+        );
+    const { events } = this.#options;
+    // A function may create its payloads anew for each state. Only a callback that it returns twice
+    // counts as a constant.
+    if (typeof events === 'function')
+      for (const item of valueKey(event, withoutActors).references) {
+        if (this.#references.has(item)) continue;
+        const again = typeof item === 'object' ? [] : events.call(this.#options, state.snapshot);
+        const isConstant = valueKey(again, withoutActors).references.includes(item);
+        this.#references.set(item, isConstant ? this.#references.size + 1 : 0);
+      }
     const probe = this.#probes.get(event);
     const step = (): ModelState => this.#inner.step(state, event);
     return this.#audit(
@@ -210,18 +245,16 @@ export class AuditedModel implements Model {
         return `${isUnnamedPromise(child) ? '?' : ''}${parent}`;
       })
       .sort();
-    const kept = ids.filter((id, index) => !id.startsWith('?') || id !== ids[index - unnamedMax]);
-    if (kept.length < ids.length)
-      this.assumptions.messages.add(
-        `more than ${unnamedMax} pending promises without an id behave like ${unnamedMax}`,
-      );
-    return kept;
+    return ids.filter((id, index) => !id.startsWith('?') || id !== ids[index - unnamedMax]);
   }
 
   /** Records a gap if a later step has changed `state`. */
   checkUnchanged(state: ModelState): void {
     if (this.keyOf(state).text !== (state as AuditedState).structure)
-      this.#distrust('the chart changes its context in place; return new values from `assign`');
+      this.#distrust(
+        'impure',
+        'the chart changes its context in place; return new values from `assign`',
+      );
   }
 
   #audit(
@@ -231,6 +264,7 @@ export class AuditedModel implements Model {
     probe?: Probe,
   ): AuditedState {
     const state = probe?.state ?? step();
+    this.#noteChildren(state);
     const name = state.lines.join() || cause;
     const count = (this.#countsByTransitions.get(name) ?? 0) + 1;
     this.#countsByTransitions.set(name, count);
@@ -252,7 +286,10 @@ export class AuditedModel implements Model {
     if (!this.#isImpure && this.#differOnlyInIds([own, again, this.#audited(step())]))
       return this.#audited(state, key);
     if (!this.#isImpure)
-      this.gaps.add(`${cause} gives different results, so it depends on more than the state`);
+      this.addGap(
+        'impure',
+        `${cause} gives different results, so it depends on more than the state`,
+      );
     this.#isImpure = true;
     return own;
   }
@@ -328,10 +365,8 @@ export class AuditedModel implements Model {
       .map((_, index) => new Set(tokens.map((own) => own[index]!)))
       .flatMap((values) => (values.size === results.length ? [...values] : []));
     for (const id of ids) this.#ids.add(id);
-    if (new Set(results.map((state) => this.#audited(state).text + state.lines.join())).size > 1)
-      return false;
-    this.assumptions.messages.add('a random id is opaque');
-    return true;
+    const outcomes = results.map((state) => this.#audited(state).text + state.lines.join());
+    return new Set(outcomes).size === 1;
   }
 
   /** Whether two results of a step differ only in what `abstract` leaves out. */
@@ -340,10 +375,36 @@ export class AuditedModel implements Model {
     return first !== undefined && first === second && a.lines.join() === b.lines.join();
   }
 
-  #distrust(message: string): void {
+  #distrust(kind: DoubtKind, message: string): void {
     this.#isImpure = true;
     this.isUntrusted = true;
-    this.gaps.add(message);
+    this.addGap(kind, message);
+  }
+
+  #onMissing(what: string, name: string): void {
+    const message = `the ${what} ${name} has no implementation; add one with \`machine.provide\``;
+    this.doubts.add('no-implementation', message, name);
+  }
+
+  #onSharedId(id: string): void {
+    const message = `two running actors have the id ${id}, so some of their events were not tried`;
+    this.doubts.add('not-modelled', message, id);
+  }
+
+  #noteChildren({ pending, children = [] }: ModelState): void {
+    for (const { machine } of children) this.internalEvents.onChild(machine);
+    for (const child of pending) {
+      const { id, logic } = child;
+      if (logic === undefined) this.#onMissing('actor', id);
+      if (pending.some((other) => other !== child && other.id === id)) this.#onSharedId(id);
+      if (!isMachine(logic)) continue;
+      this.hasIdleChild = true;
+      this.internalEvents.onChild(logic);
+      const message =
+        `${childName(child)} is a machine, but ` +
+        '`from` or `children: false` keeps it from running';
+      this.doubts.add('not-modelled', message, isGeneratedId(id) ? logic.id : id);
+    }
   }
 
   #watchSnapshot(actor: AnyActorRef): void {
@@ -353,12 +414,25 @@ export class AuditedModel implements Model {
       get: (target, name) => {
         // XState itself reads the children of an actor that it stops.
         if (name !== 'children' && !this.#isKeying)
-          this.#distrust(`the snapshot of ${childName(actor)} is read, but it does not run`);
+          this.#distrust(
+            'not-modelled',
+            `the snapshot of ${childName(actor)} is read, but it does not run`,
+          );
         return Reflect.get(target, name);
       },
     });
     actor.getSnapshot = () => snapshot;
   }
+}
+
+/**
+ * Estimates the memory of a step from the lengths of its keys. A tree of actors is rebuilt for
+ * each.
+ */
+export function bytesOfStep(state: ModelState, key: string): number {
+  const { lines, structure, identities, actors = [] } = state as AuditedState;
+  const changed = lines.length > 0 ? 1_000 + 7 * (structure.length + identities.length) : 0;
+  return 600 + key.length + changed + actors.length * (5_000 + 4 * structure.length);
 }
 
 function withoutActors(value: object): unknown {

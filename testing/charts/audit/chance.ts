@@ -34,10 +34,7 @@ export function guardsReadChance({ graph, shortestPaths }: ModelSearch): boolean
   let hasRead = false;
   new ModelPlatform({ onRead: () => (hasRead = true) }).runStep(0, () => {
     for (const [key, { state }] of shortestPaths)
-      guardResults(
-        state,
-        graph.get(key)!.map(({ path }) => path.last!.event),
-      );
+      guardResults(state, graph.get(key)?.map(({ path }) => path.last!.event) ?? []);
   });
   return hasRead;
 }

@@ -58,8 +58,11 @@ export class InferredEvents {
         transitions.get(descriptor)?.some(({ guard }) => guard !== undefined),
       );
       if (isGuarded)
-        this.#audited.assumptions.messages.add(
-          `the events that only ${descriptor} matches behave alike`,
+        this.#audited.doubts.add(
+          'needs-payload',
+          `a guard may tell apart the events that only ${descriptor} matches; ` +
+            'list examples in `events`',
+          descriptor,
         );
       this.#add(type);
     }
@@ -97,7 +100,7 @@ export class InferredEvents {
     const name = type.replace(unnamedType, '*');
     const need = name === type ? 'a payload' : 'a type or a payload';
     this.gaps.set(
-      type,
+      name,
       `${name} was not tested, because it needs ${need}; list examples in \`events\``,
     );
   }

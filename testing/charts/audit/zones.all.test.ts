@@ -112,7 +112,11 @@ it('agrees with real actors on which states and goals can be reached', async () 
   const counts = { passes: 0, failures: 0, waits: 0 };
   for (let seed = firstSeed; seed < firstSeed + chartCount; seed++) {
     const machine = randomChart(chooser(seed));
-    const options = { events: () => events, children: seed % 8 === 0, onWarning() {} };
+    const options = {
+      events: () => events,
+      children: seed % 8 === 0,
+      waive: ['unreached', 'unknown-name'],
+    };
     const visited = new Set<string>();
     const Any = (snapshot: AnyMachineSnapshot) => visited.add(textOf(snapshot)).size > 0;
     let verdict;
@@ -139,7 +143,7 @@ it('agrees with real actors on which states and goals can be reached', async () 
       expect(run(machine, movesOf(witness.events)).value, name).toBe(goal);
       if (movesOf(witness.events).includes('tick')) counts.waits++;
       const sut = () => ({ send() {}, check() {} });
-      await testEvents(machine, { events: witness.events, sut, onWarning() {} });
+      await testEvents(machine, { events: witness.events, sut, waive: ['unknown-name'] });
       if (!ok)
         expect(reaching, name).not.toContain(run(machine, movesOf(counterexample!.events)).key);
     }

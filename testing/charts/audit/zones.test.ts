@@ -20,9 +20,9 @@ it.each([30_000, 86_400_000])('passes a retry within a deadline of %i ms', (dead
     first: { on: { fail: 'pausing', finish: '#done' } },
     pausing: { after: { 1_000: 'first' } },
   });
-  expect(checkChart(machine, { canReach: { Done: isIn('done') }, strict: true })).toMatchObject({
+  expect(checkChart(machine, { canReach: { Done: isIn('done') } })).toMatchObject({
     ok: true,
-    assumptions: ['timers expire on time, and a step takes no time'],
+    doubts: [],
   });
 });
 
@@ -33,7 +33,7 @@ it('counts the pauses that fit into a deadline, which wins a tie', () => {
   });
   const staysBelow = (max: number) => {
     const Few = ({ context }: any) => context.tries < max;
-    return checkChart(machine, { invariants: { Few }, events: () => [], onWarning() {} }).ok;
+    return checkChart(machine, { invariants: { Few }, events: () => [], waive: ['unreached'] }).ok;
   };
   expect([2, 3].map(staysBelow)).toEqual([false, true]);
 });

@@ -100,7 +100,7 @@ describe('paths through a machine with children', () => {
     },
   );
 
-  it('name the transition of a child that was never taken', async () => {
+  it('name the transition of a child that was never reached', async () => {
     const test = testPaths(order, {
       children: true,
       events: () => sent.slice(0, 2),
@@ -128,7 +128,7 @@ describe('paths through a machine with children', () => {
     });
     const sut = () => ({ send() {}, check() {} });
     await expect(testPaths(pool, { children: true, events: () => [], sut })).rejects.toThrow(
-      'worker > idle: work line 1 was never taken',
+      'worker > idle: work line 1 was never reached',
     );
     const events = () => [toChild('first', { type: 'work' })];
     await expect(testPaths(pool, { children: true, events, sut })).rejects.toThrow(

@@ -50,10 +50,11 @@ describe('timers', () => {
   it('fire in order of due time', async () => {
     const states = { early: {}, late: {}, wait: { after: { 5_000: 'late', 1_000: 'early' } } };
     const machine = createMachine({ id: 'm', initial: 'wait', states });
-    expect(paths(machine, { events: () => [] }).map(({ description }) => description)).toEqual([
-      'xstate.after.1000.m.wait: early',
-      'xstate.after.1000.m.wait: early, slowly',
-    ]);
+    expect(
+      paths(machine, { events: () => [], waive: ['unreached'] }).map(
+        ({ description }) => description,
+      ),
+    ).toEqual(['xstate.after.1000.m.wait: early', 'xstate.after.1000.m.wait: early, slowly']);
   });
 
   it('of outer states fire even if events keep re-arming inner ones', async () => {

@@ -147,7 +147,8 @@ it.each<[string, object]>([
         expect(actor.getSnapshot()).toMatchObject({ value, context }),
     };
   };
-  const { untaken, paths } = await testPaths(chart, { ...options, sut, strict: true });
+  // An actor fails on the error of a child that it has stopped.
+  const { untaken, paths } = await testPaths(chart, { ...options, sut, lateResults: false });
   expect([untaken, paths > 0]).toEqual([[], true]);
 });
 
@@ -249,7 +250,7 @@ it.each(Object.entries(searches))('assertActorLaws passes: %s', async (names, se
     groups: 2,
     workers: 2,
     runs: 3,
-    onWarning: (warning) => expect(warning).toContain('no run reached'),
+    waive: ['unreached'],
     ...search,
   });
   // So few runs may not exhaust the retries of an activity, or cross a cancellation.
