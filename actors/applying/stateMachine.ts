@@ -118,6 +118,8 @@ export interface StateReports {
    * members have counts as adopted if it adds nothing to this log.
    */
   loggedFeatureLevel?(commonLevel: number): number;
+  /** Whether linearizable reads must wait for a later entry. */
+  holdsReads?(): boolean;
   /** Returns the versions of the code, if the newest snapshot ends at this index. */
   versions?(snapshotIndex: number): VersionStatus;
   /**

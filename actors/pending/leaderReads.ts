@@ -35,6 +35,7 @@ export class LeaderReads {
   }
 
   serveReady(lastApplied: number): void {
+    if (this.#options.stateMachine.stateReports?.holdsReads?.() === true) return;
     const readyReads = this.queue.takeReady(lastApplied);
     if (readyReads.length === 0) return;
     if (this.#isTimerDue()) this.#tickThenServe(readyReads);

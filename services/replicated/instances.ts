@@ -20,7 +20,6 @@ import {
   type IncrementalRestore,
   type LogBudget,
 } from '../../actors/applying/stateMachine.js';
-import { capabilities, supports } from '../../actors/capabilities.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
 import type { VersionStatus } from '../../actors/versionStatus.js';
 import type {
@@ -54,8 +53,7 @@ import {
 } from './log/applying/historyRecorder.js';
 import { traceStep } from './log/applying/stepSpans.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './log/instancesSnapshot.js';
-import { DigestChecks } from './log/legacy/divergenceDetection.js';
-import { isSealedAsUnknown } from './log/legacy/legacyEntries.js';
+import { type DigestChecks, legacy } from './log/legacy/legacy.js';
 import { Replica } from './log/replica.js';
 import { type ChartsInUse, chartsInUse } from './log/sharding/chartsInUse.js';
 import { shardsOfRequest } from './log/sharding/shardsOfRequest.js';
@@ -71,7 +69,7 @@ import {
 } from './log/sharding/shardTransfer.js';
 import { withBufferPaths } from './model/packing/tagPaths.js';
 import { UnhandledActivityError } from './model/rejection.js';
-import { newestSemantics, semanticsUpgradeCommand } from './model/semanticsVersions.js';
+import { adoptNewestSemantics, semanticsUpgradeCommand } from './model/semanticsVersions.js';
 import { isClientCall, type Stored, toStored } from './model/state/commandCodec.js';
 import { describeInstanceCommand } from './model/state/describeCommand.js';
 import { firesAtMs, formatDigest, type Instance } from './model/state/instance.js';
@@ -114,8 +112,6 @@ import { publicNameOf } from './step/machineVersions.js';
 
 export interface InstancesOptions extends ViewsOptions {
   readonly history?: HistoryByMachine | false | undefined;
-  /** How often the servers compare their state digests while the state is changing, in ms. */
-  readonly compareEveryMs: number;
   /** How long the ids of events are kept while this server leads, in ms. */
   readonly idKeptMs: number;
   /** Entries with an earlier timestamp may have other results than the log records. */
@@ -131,8 +127,12 @@ type InstancesStateMachine = Shardable<
 >;
 
 const hiddenLogReason =
-  'the log holds the results of steps, but a wrapper hides it from the machines: ' +
-  'build the wrapper on `boundMembers(stateMachine)`';
+  'a wrapper around the state machine of `replicate` lacks some of its members: ' +
+  'build the wrapper on `boundMembers(stateMachine)`, and restart all servers together';
+
+function hiddenLogError(): Error {
+  return new CannotApply('RAFT_VERSION', hiddenLogReason);
+}
 
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
@@ -152,6 +152,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
   #leaderTasks: LeaderTasks | undefined;
+  /** Starts the tasks of a leader whose log has yet to reach the floor. */
+  #startTasks: (() => void) | undefined;
   /** The index of the latest entry. It bounds the fencing tokens, so it must never lag. */
   #lastIndex = 0;
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
@@ -191,8 +193,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#options = { ...options, interrupter };
     const { history = {} } = options;
     const wallMs = this.#wallMs;
-    const hasSeals = (): boolean => this.#gates !== undefined && this.#context.store.isBounded;
-    this.#digests = new DigestChecks({ getStore: this.#getStore, hasSeals, wallMs });
+    this.#digests = new legacy.DigestChecks({ getStore: this.#getStore, wallMs });
     const replica = (this.#replica = new Replica(this.#options, this.#digests));
     const context = (this.#context = replica.context);
     context.wallMs = wallMs;
@@ -270,6 +271,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   apply(stored: InstanceCommand | Stored<SystemCommand>, entry: AppliedEntry): InstanceResult {
+    // A wrapper may hide `replay` too. Only the entries of a server can purge its log.
+    if (this.#log === undefined && entry.purge !== undefined) throw hiddenLogError();
     try {
       return this.#beginCall(stored, entry.index).apply(stored, entry) as InstanceResult;
     } finally {
@@ -322,6 +325,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#queries.feeds.reconcile();
     this.#deployment?.reconcile();
     this.#leaderTasks?.reconcile();
+    this.#startTasks?.();
   }
 
   #createObserver(): EntryObserver {
@@ -349,9 +353,6 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       },
       onLinkWait: (wait) => this.#memoryGuard.onLinkWait(wait),
       onFeedProgress: (report) => this.#leaderTasks?.feedRetention.onProgress(report),
-      onSeal: () => {
-        if (this.#gates === undefined) throw new CannotApply('RAFT_VERSION', hiddenLogReason);
-      },
       onDigest: (check, { term, at }) => {
         const mode = this.#isReplaying ? 'replayed' : 'live';
         const isIgnored = at < this.#options.rewriteHistoryBeforeMs;
@@ -420,6 +421,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   replay() {
+    if (this.#log === undefined) throw hiddenLogError();
     this.#isReplaying = true;
     return () => {
       this.#isReplaying = false;
@@ -478,6 +480,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return this.#context.store.semanticsLevel;
   }
 
+  holdsReads(): boolean {
+    return this.#context.store.isBelowFloor;
+  }
+
   snapshotNeed(snapshotIndex: number): 'due' | 'unsafe' | undefined {
     if (!this.#digests.isVerified(this.#isReplaying)) return 'unsafe';
     return this.#versionUse.needsSnapshot(snapshotIndex) ? 'due' : undefined;
@@ -521,19 +527,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   // ---- leadership
 
-  get #semanticsLevelMax(): number {
-    return this.#gates === undefined ? capabilities.boundedSteps : newestSemantics;
-  }
-
   elected(level: number): Stored<SystemCommand> | undefined {
     const { store } = this.#context;
-    // A new group does not wait for its last server, or its first events would need deterministic
-    // machines.
+    // A new group does not wait for its last server.
     const isNew = store.semanticsLevel === 1 && store.machinesVersion === 0;
-    const knownLevel = this.#log?.lowestKnownLevel();
-    const startsAhead = isNew && supports(knownLevel, 'loggedResults');
-    const semanticsLevel = startsAhead ? knownLevel! : Math.min(level, this.#semanticsLevelMax);
-    const command = semanticsUpgradeCommand(store, semanticsLevel);
+    const knownLevel = isNew ? this.#log?.lowestKnownLevel() : undefined;
+    const command = semanticsUpgradeCommand(store, knownLevel ?? level);
     return command && toStored(command);
   }
 
@@ -541,24 +540,32 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const leaderContext = mapProposals(context, (command: SystemCommand) =>
       withBufferPaths(toStored(command)),
     );
+    const stopAdopting = adoptNewestSemantics(leaderContext, this.#getStore);
+    let stopTasks: LeaderCleanup | undefined;
+    this.#startTasks = () => {
+      if (this.#context.store.isBelowFloor) return;
+      this.#startTasks = undefined;
+      stopTasks = this.#runTasks(leaderContext);
+    };
+    this.#startTasks();
+    return () => {
+      this.#startTasks = undefined;
+      stopAdopting();
+      stopTasks?.();
+    };
+  }
+
+  #runTasks(leaderContext: LeaderContext<SystemCommand>): LeaderCleanup {
+    if (this.#deployment === undefined) throw hiddenLogError();
     const tasks = new LeaderTasks(leaderContext, {
       replica: this.#replica,
       memoryGuard: this.#memoryGuard,
       diagnostics: this.#diagnostics,
       workerFeed: this.#workerFeed,
-      // Behind a wrapper without `lookAhead`, only versions with `before` can be deployed.
-      deployment:
-        this.#deployment ??
-        this.#createDeployment({
-          clock: context.clock,
-          term: () => context.term,
-          pollVersions: (done) => context.pollVersions?.(done),
-          commitIndex: () => this.#lastIndex,
-          handOver: () => false,
-        }),
+      deployment: this.#deployment,
       route: this.#route,
       groupOf: this.#groupOf,
-      semanticsLevelMax: this.#semanticsLevelMax,
+      getDigestCommand: () => this.#digests.dueCommand(),
       idKeptMs: this.#options.idKeptMs,
       getMemory: () => this.memory,
       interrupter: this.#options.interrupter,
@@ -567,22 +574,17 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       onActionError: this.#options.onActionError,
     });
     this.#leaderTasks = tasks;
-    const stopDigests = this.#digests.lead(leaderContext, this.#options.compareEveryMs);
     const stopHandOver = this.#interruptions.lead({
       leaderContext,
-      activeCharts: () => {
-        const { charts, logsResults } = this.#context.store;
-        // A group records its charts only with its first step.
-        const own = logsResults ? chartSetOf(this.#options.releases.newest) : undefined;
-        return charts?.deployId ?? own?.id;
-      },
+      // A group records its charts only with its first step.
+      activeCharts: () =>
+        this.#context.store.charts?.deployId ?? chartSetOf(this.#options.releases.newest).id,
       handOver: (to) => this.#log?.handOver(to),
     });
     return () => {
       stopHandOver();
       this.#leaderTasks = undefined;
       tasks.stop();
-      stopDigests();
     };
   }
 
@@ -610,8 +612,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   get #mayPassAttempts(): boolean {
-    const { semanticsLevel } = this.#context.store;
-    return supports(semanticsLevel, 'serverWorkers') && this.#log?.hasPeers() === true;
+    return this.#log?.hasPeers() === true;
   }
 
   // ---- sharding
@@ -621,7 +622,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   shardsOf(request: unknown): readonly number[] {
-    return isSealedAsUnknown(this.#context.store, request) ? [] : shardsOfRequest(request);
+    return legacy.isSealedAsUnknown(this.#context.store, request) ? [] : shardsOfRequest(request);
   }
 
   whenServing(serves: (shard: number) => boolean): void {
@@ -653,8 +654,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return this.measure(shards).bytes;
   }
 
-  prerequisiteOf(shards: Shards): LevelPrerequisite | undefined {
-    return prerequisiteOf(this.#context.store, shards);
+  prerequisiteOf(): LevelPrerequisite | undefined {
+    return prerequisiteOf(this.#context.store);
   }
 
   chartsInUse(): ChartsInUse | undefined {

@@ -53,7 +53,6 @@ function invalidCalls(
         { finalKeptMs: -1 },
         { stepTimeoutMs: 9 },
         { effects: 'all' },
-        { compareEveryMs: 0 },
         { rewriteHistoryBeforeMs: -1 },
         ...[{ c: ['x'] }, { a: 'x' }, { a: '123456789'.split('') }].map((indexes) => ({ indexes })),
         ...[{ c: 'd' }, { a: 'b' }, { a: 'c/d' }].map((storedAs) => ({ storedAs })),

@@ -119,7 +119,6 @@ describe('the options', () => {
 
   it.each([
     [{ rewriteHistoryBeforeMs: -1 }, 'rewriteHistoryBeforeMs: -1'],
-    [{ compareEveryMs: 0 }, 'compareEveryMs: 0'],
     [{ stepTimeoutMs: 9 }, 'stepTimeoutMs: 9'],
     [{ effects: 'all' }, 'effects: all'],
     [{ before: {} }, 'expected the result of replicate()'],

@@ -53,7 +53,7 @@ import {
   type HistoryOptions,
   validateHistory,
 } from './log/applying/historyRecorder.js';
-import { NotDeterministic } from './log/legacy/nondeterminismGuards.js';
+import { legacy } from './log/legacy/legacy.js';
 import { shardOf, shardsOfRequest } from './log/sharding/shardsOfRequest.js';
 import { callListener } from './model/callListener.js';
 import { limits } from './model/limits.js';
@@ -185,11 +185,6 @@ export interface ReplicateOptions<
    * changed. Those that it does not list reach this version unchanged.
    */
   readonly migratePayloads?: { readonly [K in keyof Ms]?: PayloadMigrations };
-  /**
-   * Interval at which servers compare their states during an upgrade of raftchart, in ms.
-   * Afterwards they compare every entry. Default: 10,000.
-   */
-  readonly compareEveryMs?: number;
   /**
    * The last resort after RAFT_DIVERGED, in ms since 1970. Older entries are replayed without a
    * check, so acknowledged states may change and activities repeat.
@@ -324,7 +319,6 @@ export interface Replicated<Ms extends MachinesByName, Defaulted extends keyof M
 }
 
 const finalKeptMsDefault = 60 * 60 * 1_000;
-const compareEveryMsDefault = 10_000;
 
 /** The arguments of `replicate`, and the versions of the machines that follow from them. */
 export interface Definition {
@@ -358,7 +352,6 @@ const knownOptions: KnownOptions<ReplicateOptions<MachinesByName>> = {
   storedAs: true,
   migrate: true,
   migratePayloads: true,
-  compareEveryMs: true,
   rewriteHistoryBeforeMs: true,
   stepTimeoutMs: true,
   history: true,
@@ -401,14 +394,13 @@ export function replicate(
   assertKnownOptions('replicate: input', options.input, machines);
   for (const [name, history] of Object.entries(options.history || {}))
     assertKnownOptions(`replicate: history.${name}`, history, knownHistoryOptions);
-  const { compareEveryMs = compareEveryMsDefault, rewriteHistoryBeforeMs = 0 } = options;
+  const { rewriteHistoryBeforeMs = 0 } = options;
   assertIntegerInRange(
     'rewriteHistoryBeforeMs',
     rewriteHistoryBeforeMs,
     0,
     Number.MAX_SAFE_INTEGER,
   );
-  assertIntegerInRange('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
   const { idKeptMs = idKeptMsDefault } = options;
   assertIntegerInRange('idKeptMs', idKeptMs, receiptLimits.keptMsMin, Number.MAX_SAFE_INTEGER);
   const { history: historyByName = {} } = options;
@@ -419,7 +411,7 @@ export function replicate(
   const history =
     historyByName &&
     withNames(historyByName as HistoryByMachine, (name) => storedNameOf(newest, name));
-  const instancesOptions = { releases, compareEveryMs, idKeptMs, rewriteHistoryBeforeMs };
+  const instancesOptions = { releases, idKeptMs, rewriteHistoryBeforeMs };
   const createInterrupter = Reflect.get(options, interrupterOption) as
     | ((id?: ServerId) => Interrupter)
     | undefined;
@@ -703,7 +695,7 @@ function dryRun(
     }
   } catch (error) {
     // Ignore other errors: they may come from the dummy key, or from input that is missing here.
-    if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];
+    if (!(error instanceof NotPackable || error instanceof legacy.NotDeterministic)) return [];
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');
     return [{ machine: hosted.name, state: `${rootId}, at startup`, reason, remedy }];

@@ -1,6 +1,5 @@
 /** Compares what a store of instances maintains incrementally with what brute force gives. */
 import { matchesState, type StateValue } from 'xstate';
-import { supports } from '../../actors/capabilities.js';
 import { InstancesSnapshotReader } from '../../services/replicated/log/instancesSnapshot.js';
 import { SpeculativeStore } from '../../services/replicated/log/results/speculativeStore.js';
 import {
@@ -8,7 +7,6 @@ import {
   exportShards,
   importShards,
   measureShards,
-  prerequisiteOf,
 } from '../../services/replicated/log/sharding/shardTransfer.js';
 import { copyJson } from '../../services/replicated/model/packing/pack.js';
 import { FieldIndex } from '../../services/replicated/model/state/fieldIndex.js';
@@ -19,7 +17,6 @@ import {
   emptyDigest,
   firesAtMs,
   type Instance,
-  type Message,
   parseAddress,
 } from '../../services/replicated/model/state/instance.js';
 import {
@@ -201,41 +198,6 @@ export function beginSnapshotCheck(
   };
 }
 
-/**
- * From feature level 10 on, every shard must refuse a group of a lower level. Below that, exactly
- * the shards with data of level 7 to 9 must.
- */
-export function checkPrerequisites(store: InstanceStore): string | undefined {
-  const needsAll = supports(store.semanticsLevel, 'safeCalls');
-  // With links in the charts, every shard counts as having a parent.
-  if (!needsAll && store.charts?.hasLinks === true) return undefined;
-  const isNewer = ({ link, create }: Pick<Message, 'link' | 'create'>) => link || create === false;
-  const holders = instancesOf(store).filter(
-    ({ parent, pause, failure, activities }) =>
-      parent ||
-      pause?.inbox.some(isNewer) ||
-      [...activities, ...(failure?.activities ?? [])].some((it) => it.checkpoint),
-  );
-  const newer = new Set([
-    ...holders.map(({ address }) => shardOfAddress(address)),
-    ...store.outbox.messages().flatMap((it) => {
-      if (it.isParked) return isNewer(it) || it.atMs !== undefined ? shardOfAddress(it.to) : [];
-      return isNewer(it) || it.isWakeUp || it.isDeclined || it.original
-        ? shardOfAddress(it.from)
-        : [];
-    }),
-  ]);
-  const shards = Array.from({ length: shardCount }, (_, shard) => shard);
-  return differenceOf(
-    'the shards that need a feature level',
-    shards.filter((it) => prerequisiteOf(store, { first: it, last: it })),
-    shards.filter(
-      (it) =>
-        needsAll || store.feeds || newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0,
-    ),
-  );
-}
-
 /** The fields of an instance that its new group assigns. */
 const groupFields = new Set(['number', 'version', 'digest', 'layout', 'claim']);
 
@@ -275,8 +237,7 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
   const problem =
     differenceOf('a moved store', actual, expected) ??
     differenceOf('the size of all shards', measureShards(twin, shards), size) ??
-    checkBookkeeping(twin) ??
-    checkPrerequisites(store);
+    checkBookkeeping(twin);
   for (const range of ranges) dropShards(twin, range);
   return problem ?? differenceOf('an emptied store', dataOf(twin), dataOf(new InstanceStore()));
 }

@@ -84,7 +84,7 @@ function createGroups(seed: number, deployed?: Replicated<any>) {
     new Promise<void>((wake) => void groups.west!.clock.schedule(ms, wake));
   const calls: ActivityCall<string>[] = [];
   const peer = createPeer((call) => (calls.push(call), sleep(below(120))));
-  const machines = replicate({ peer }, { compareEveryMs: 100 });
+  const machines = replicate({ peer });
   const hosted: Replicated<any> = deployed ?? machines;
   const neighbours = {
     async execute(group: string, command: unknown) {

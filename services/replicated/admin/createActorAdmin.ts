@@ -37,14 +37,14 @@ import {
 import { awaitCatchUp } from '../client/awaitCatchUp.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import { decodeCursor, encodeCursor } from '../client/listCursor.js';
-import { countStates, listInstances, withClearerMessage } from '../client/listInstances.js';
+import { countStates, listInstances } from '../client/listInstances.js';
 import { repairDeadLetters } from '../client/repairDeadLetters.js';
-import { isUnsupported, sendRequest } from '../client/sendRequest.js';
+import { sendRequest } from '../client/sendRequest.js';
 import type { InspectQuery, InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { copyJson, type Packed } from '../model/packing/pack.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { addressOf, isCount } from '../model/state/instance.js';
-import { earlierReleaseReason, type SendResult } from '../model/state/instanceCommand.js';
+import { type SendResult } from '../model/state/instanceCommand.js';
 import type { RepairCommand } from '../model/systemCommand.js';
 import {
   failedAgainReason,
@@ -130,17 +130,7 @@ async function inspect<Q extends InspectQuery>(
   query: Q,
   options?: ReadOptions,
 ): Promise<InspectReplies[Q['inspect']]> {
-  const reply = await sendRequest<any>(connection, 'query', query, options).catch(
-    (error: unknown) => {
-      throw withClearerMessage(error);
-    },
-  );
-  if (reply?.inspected === undefined) throw earlierReleaseError();
-  return reply.inspected;
-}
-
-function earlierReleaseError(): RaftError {
-  return new RaftError('RAFT_VERSION', 'notDone', `cannot inspect: ${earlierReleaseReason}`);
+  return (await sendRequest<any>(connection, 'query', query, options)).inspected;
 }
 
 /** Reads the machines from the first group that responds. */
@@ -183,11 +173,11 @@ async function summarizeMachines(connection: ActorConnection) {
   return workers.length === 0 ? { machines } : { machines, workers };
 }
 
-/** A group that is down, or that runs an earlier release, contributes no workers. */
+/** A group that is down contributes no workers. */
 async function listWorkers(connection: ActorConnection): Promise<readonly WorkerSummary[]> {
   const read = (group: ActorConnection): Promise<readonly WorkerSummary[]> =>
     group.query({ inspect: 'workers' } as never, { timeoutMs: detailsTimeoutMs }).then(
-      (reply) => reply?.inspected ?? [],
+      (reply) => reply.inspected,
       () => [],
     );
   const byId = new Map<string, WorkerSummary>();
@@ -221,11 +211,7 @@ async function scan(
 ) {
   const query = { ...filter, isSummary: true, limit, after };
   const { states, next } = await listInstances(connection, query);
-  const summaries = states.map(({ summary }) => summary);
-  // An earlier release ignores the fields that it does not know.
-  if (summaries.some((it) => it === undefined || (filter.deadLetters && !it.deadLetters)))
-    throw earlierReleaseError();
-  return { summaries: summaries as InstanceSummary[], next };
+  return { summaries: states.map(({ summary }) => summary!), next };
 }
 
 /** Like `scan`, but adds the receivers of dead letters that do not exist. */
@@ -532,17 +518,7 @@ async function executeRepair(
       const { outcome, reason, value } = await repairDeadLetters(command, execute);
       return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
     }
-    let reply = await execute(command);
-    // Below feature level 8, a long inbox takes several calls, and may change the filtered state.
-    const { where: _, ...unconditional } = command;
-    for (let before = Number.POSITIVE_INFINITY; reply.remaining !== undefined; ) {
-      if (reply.remaining >= before) {
-        const reason = `it stays paused, as ${reply.remaining} messages could not be applied yet`;
-        return { machine, key, outcome: 'rejected', reason: `${reason}; try again` };
-      }
-      before = reply.remaining;
-      reply = await execute(unconditional);
-    }
+    const reply = await execute(command);
     const latest = await awaitCatchUp(reply, () =>
       sendRequest(connection, 'execute', toStored({ kind: 'catchUp', machine, key })),
     );
@@ -564,5 +540,5 @@ function failedOutcome({ machine, key }: InstanceName, error: unknown): RepairOu
     error instanceof RaftError && error.reason !== undefined && error.code !== 'RAFT_TOO_LARGE';
   const failure = isRejected || outcome === 'done' ? 'rejected' : outcome;
   const reason = asError(error).message;
-  return { machine, key, outcome: isUnsupported(error) ? 'notDone' : failure, reason };
+  return { machine, key, outcome: failure, reason };
 }

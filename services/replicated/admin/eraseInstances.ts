@@ -21,7 +21,7 @@ import type {
 import { jsonShardCodec } from '../../platform/sharding/shards/shardCodec.js';
 import type { ShardStatus } from '../../platform/sharding/shards/shardStatus.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
-import { isUnsupported, rejectionTextOf, sendRequest } from '../client/sendRequest.js';
+import { sendRequest } from '../client/sendRequest.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { addressOf } from '../model/state/instance.js';
 import { shardCount } from '../model/state/shardMapping.js';
@@ -36,7 +36,6 @@ import {
 
 const keysMax = 1_000;
 const requestsAtOnce = 32;
-const levelText = 'an erasure needs feature level 7; finish the upgrade of all servers';
 
 export async function eraseInstances(
   connection: ActorConnection,
@@ -67,9 +66,7 @@ export async function eraseInstances(
   } catch (error) {
     if (error instanceof RangeError) throw error;
     const silent = await Promise.all(groups.map(describeSilentMembers));
-    const isTooOld = isUnsupported(error) || rejectionTextOf(error, 'noErasure') !== undefined;
-    const cause = isTooOld ? levelText : asError(error).message;
-    return { isComplete: false, problems: [cause, ...silent.flat()] };
+    return { isComplete: false, problems: [asError(error).message, ...silent.flat()] };
   }
 }
 

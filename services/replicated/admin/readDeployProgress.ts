@@ -25,7 +25,6 @@ import type { ShardStatus } from '../../platform/sharding/shards/shardStatus.js'
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import type { DeployReport } from '../leader/inspection/deployReport.js';
 import { describeMismatch } from '../log/sharding/chartsInUse.js';
-import { earlierReleaseReason } from '../model/state/instanceCommand.js';
 import { allShards } from '../reads/listing/scanInstances.js';
 
 /** It exceeds the second for which a server waits for a silent member. */
@@ -84,10 +83,7 @@ async function readGroup(
       shards,
     };
   } catch (error) {
-    const { message } = asError(error);
-    const text = message.includes('can be watched')
-      ? `the group cannot report, because ${earlierReleaseReason}`
-      : `the group does not respond (${message}); start its servers`;
+    const text = `the group does not respond (${asError(error).message}); start its servers`;
     return { name, processes: [], waits: [{ kind: 'group', text }] };
   } finally {
     abortController.abort('the report is complete');

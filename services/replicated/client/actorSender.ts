@@ -26,7 +26,7 @@ import {
 import { activeTrace } from '../model/tracing.js';
 import { eventAsSent } from './proxyLogic.js';
 import { type Queued, retryMsMax, SendQueue } from './sendQueue.js';
-import { endedError, isOutage, isUnsupported } from './sendRequest.js';
+import { endedError, isOutage } from './sendRequest.js';
 
 export type EventBatch = Pick<
   SendCommand,
@@ -147,10 +147,10 @@ export class ActorSender implements BusySender {
   async #sendBatch(batch: readonly QueuedEvent[]): Promise<void> {
     const { clock, execute } = this.#options;
     const deadlineMs = batch.at(-1)!.sentMs + retryMsMax;
-    let [countMax, retryCount] = [batch.length, 0];
+    let retryCount = 0;
     this.#current = batch;
     while (this.#current.length > 0) {
-      const [sent, start] = [this.#current.slice(0, countMax), this.#startInput];
+      const [sent, start] = [this.#current, this.#startInput];
       let refusal: Refusal | undefined;
       try {
         if (this.#closeReason !== undefined) throw this.#closeReason;
@@ -161,10 +161,7 @@ export class ActorSender implements BusySender {
         this.#startInput = undefined;
         refusal = this.#onResult(sent, result);
       } catch (error) {
-        // A cluster below feature level 4 accepts single events only.
-        if (isUnsupported(error) && start === undefined && sent.length > 1) countMax = 1;
-        else if (mayRetry(error) && error !== this.#closeReason)
-          refusal = { count: sent.length, error };
+        if (mayRetry(error) && error !== this.#closeReason) refusal = { count: sent.length, error };
         else this.#settle(sent.length, error);
       }
       if (refusal === undefined) retryCount = 0;

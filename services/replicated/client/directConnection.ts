@@ -20,12 +20,7 @@ import {
 } from '../../platform/sharding/shards/routing/shardSequencer.js';
 import type { Path } from '../model/packing/tagPaths.js';
 import { type Stored, storedKindOf, toStored } from '../model/state/commandCodec.js';
-import type {
-  BatchResult,
-  InstanceCommand,
-  SendCommand,
-  SendResult,
-} from '../model/state/instanceCommand.js';
+import type { BatchResult, InstanceCommand, SendCommand } from '../model/state/instanceCommand.js';
 import type { ActorConnection } from './followChanges.js';
 
 type Command = (InstanceCommand | Stored<SendCommand>) & {
@@ -115,15 +110,15 @@ const batchFormat: Batching<Call, Settled> = {
   },
 };
 
+function isBatchable(command: Command): boolean {
+  return storedKindOf(command) === undefined || ('events' in command && command.events.length <= 1);
+}
+
 /** Decides which commands share an entry. It uses callbacks, so it also runs in the simulator. */
 export class DirectBatcher {
   readonly #clock: Clock;
   readonly #execute: Execute;
   readonly #batcher: ShardSequencer<Call, Settled>;
-  /** Whether the cluster is known to support batches, which require feature level 4. */
-  #supportsBatches = false;
-  /** Whether a batch may also hold starts and events with ids, which requires feature level 6. */
-  #supportsBatchedSends = false;
   #inFlightCount = 0;
   /** Whether the latest response was that of a batch, whose callers may all send again. */
   #expectsCalls = false;
@@ -142,7 +137,7 @@ export class DirectBatcher {
 
   execute(command: Command, done: (outcome: Settled) => void, options?: CallOptions): void {
     const isBusy = this.#inFlightCount > 0 || this.#expectsCalls;
-    if (!isBusy || options?.signal !== undefined || !this.#isBatchable(command)) {
+    if (!isBusy || options?.signal !== undefined || !isBatchable(command)) {
       this.flush();
       return this.#send(command, options, done);
     }
@@ -153,11 +148,6 @@ export class DirectBatcher {
   /** Sends the commands that wait for the end of this tick. */
   flush(): void {
     this.#batcher.sendReady();
-  }
-
-  #isBatchable(command: Command): boolean {
-    if (storedKindOf(command) === undefined) return this.#supportsBatches;
-    return this.#supportsBatchedSends && 'events' in command && command.events.length <= 1;
   }
 
   #sendQueued(call: Call, done: (outcome: Settled) => void): void {
@@ -180,12 +170,7 @@ export class DirectBatcher {
     this.#inFlightCount++;
     const onOutcome = (outcome: Settled): void => {
       this.#inFlightCount--;
-      if ('value' in outcome) {
-        const result: Partial<SendResult> = Object(outcome.value);
-        this.#supportsBatches ||= result.at !== undefined;
-        this.#supportsBatchedSends ||= result.isBatchable === true;
-        this.#expectsCalls = 'results' in result;
-      }
+      if ('value' in outcome) this.#expectsCalls = 'results' in Object(outcome.value);
       done(outcome);
     };
     this.#execute(command, onOutcome, options);

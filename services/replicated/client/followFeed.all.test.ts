@@ -260,14 +260,6 @@ describe('a reader', () => {
     expect(await last).toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
-  it('is refused at feature level 8', async () => {
-    const connection = createTestCluster({ seed: 1, stateMachine: atLevel(8, machines) });
-    onTestFinished(() => connection.stop());
-    await expect(connection.settled(read({ connection }))).rejects.toMatchObject({
-      reason: 'unsupported',
-    });
-  });
-
   it('reads a group at feature level 9, which drops removals at once', async () => {
     const connection = createTestCluster({ seed: 1, stateMachine: atLevel(9, tiny) });
     onTestFinished(() => connection.stop());

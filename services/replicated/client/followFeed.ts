@@ -9,8 +9,6 @@
 import { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry, sleep } from '../../../actors/time/retry.js';
-import { decodeRejection } from '../model/rejectionCodec.js';
-import { level9MissingMessage } from '../model/state/instanceCommand.js';
 import { shardCount } from '../model/state/shardMapping.js';
 import {
   formatCursor,
@@ -22,7 +20,7 @@ import type { FeedQuery, FeedStatus, GroupPage, WireChange } from '../reads/feed
 import { FeedProgress } from './feedProgress.js';
 import type { FeedOptions, FeedPage } from './feedTypes.js';
 import { type ActorConnection, groupsOf } from './followChanges.js';
-import { isUnsupported, rejectionTextOf, sendRequest } from './sendRequest.js';
+import { sendRequest } from './sendRequest.js';
 
 interface Group {
   readonly progress: FeedProgress;
@@ -32,8 +30,6 @@ interface Group {
   caughtUp?: Pick<GroupPage, 'shards' | keyof FeedStatus> | undefined;
   /** The error of the latest request. */
   error?: unknown;
-  /** How many requests have been refused for the group's feature level. */
-  refusalCount: number;
 }
 
 type Response = { readonly group: Group } & (
@@ -42,9 +38,6 @@ type Response = { readonly group: Group } & (
 );
 
 type WirePage = Omit<FeedPage<never>, 'changes'> & { readonly changes: readonly WireChange[] };
-
-/** A new group reaches its feature level a moment after its start. The retries take 5 s. */
-const refusalsMax = 10;
 
 export class FeedReader {
   readonly #connection: ActorConnection;
@@ -103,7 +96,6 @@ export class FeedReader {
     for (const [n, name] of names.entries()) {
       const group = this.#groups.get(name) ?? {
         progress: new FeedProgress(this.#options.machine, this.#clock),
-        refusalCount: 0,
       };
       this.#groups.set(name, group);
       group.progress.report(connections[n]!, cursor);
@@ -163,8 +155,7 @@ export class FeedReader {
     const previousError = group.error;
     group.request = group.caughtUp = group.error = undefined;
     if ('error' in response) {
-      if (!isUnsupported(response.error)) assertTemporary(response.error, previousError);
-      else if (++group.refusalCount > refusalsMax) throw response.error;
+      assertTemporary(response.error, previousError);
       group.error = response.error;
       return [];
     }
@@ -191,12 +182,6 @@ function isStopped(error: unknown): boolean {
 }
 
 function assertTemporary(error: unknown, previousError: unknown): void {
-  // An earlier release takes the query for the read of an instance, and misses its machine.
-  if (rejectionTextOf(error, 'noListQuery') !== undefined)
-    throw decodeRejection({
-      error: level9MissingMessage('a feed of changes'),
-      reason: 'unsupported',
-    });
   const { outcome = 'done' } = Object(error) as Partial<RaftError>;
   // The connection to a replaced group stops too, but the next request then gets a new one.
   const hasEnded = isStopped(error) && isStopped(previousError);

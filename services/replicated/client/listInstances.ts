@@ -8,9 +8,9 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import type { InstanceSummary } from '../../platform/operations/admin/actorAdmin.js';
 import type { PackedState } from '../model/packing/packedState.js';
-import { earlierReleaseReason, type ReleaseTag } from '../model/state/instanceCommand.js';
+import { type ReleaseTag } from '../model/state/instanceCommand.js';
 import { precedes } from '../model/state/sortKeys.js';
-import { isExtended, type ScanFilter } from '../reads/listing/listFilter.js';
+import { type ScanFilter } from '../reads/listing/listFilter.js';
 import {
   allShards,
   type InstanceCounts,
@@ -20,7 +20,7 @@ import {
   summarize,
 } from '../reads/listing/scanInstances.js';
 import { type ActorConnection, groupsOf } from './followChanges.js';
-import { rejectionTextOf, sendRequest } from './sendRequest.js';
+import { sendRequest } from './sendRequest.js';
 
 export interface ListedState extends ReleaseTag {
   readonly address: string;
@@ -134,26 +134,19 @@ async function scanAllShards(
     for (const response of responses) {
       if (response.status === 'rejected') continue;
       const result = response.value;
-      if (query.context !== undefined && result.hasContextFilter !== true)
-        throw new RaftError(
-          'RAFT_VERSION',
-          'notDone',
-          `cannot filter by context: ${earlierReleaseReason}`,
-        );
       if (
         result.shards.length === 0 ||
         !result.shards.every((scannedShard) => missingShards.has(scannedShard))
       )
         continue;
-      assertSupported(query, result);
+      assertIndexed(result);
       for (const shard of result.shards) missingShards.delete(shard);
       acceptedResults.push(result);
       if (result.warning !== undefined) warnOnce(result.warning);
     }
     // A group that did not answer does not matter if the others serve all shards.
     if (missingShards.size === 0) return acceptedResults;
-    for (const response of responses)
-      if (response.status === 'rejected') throw withClearerMessage(response.reason);
+    for (const response of responses) if (response.status === 'rejected') throw response.reason;
     await sleep(clock, backoffMs('handover'), options.signal);
     if (clock.monotonicMs() >= deadlineMs) {
       const reason = `no group of this connection serves shard ${[...missingShards][0]}`;
@@ -162,20 +155,8 @@ async function scanAllShards(
   }
 }
 
-function assertSupported(query: ScanQuery, { unindexedPath: path, ...result }: ScanResult): void {
-  if (isExtended(query) && result.isExtended !== true) {
-    const reason = `cannot use an order, a range or several states: ${earlierReleaseReason}`;
-    throw new RaftError('RAFT_VERSION', 'notDone', reason);
-  }
+function assertIndexed({ unindexedPath: path }: ScanResult): void {
   if (path === undefined) return;
   const remedy = `add '${path}' to this machine's \`indexes\` in replicate(), and deploy that`;
   throw new RangeError(`an order or a range needs an index on context.${path}; ${remedy}`);
-}
-
-/** Replaces the misleading error that a raftchart 0.2.0 server returns for a list query. */
-export function withClearerMessage(cause: unknown): unknown {
-  if (rejectionTextOf(cause, 'noListQuery') === undefined) return cause;
-  return new RaftError('RAFT_VERSION', 'notDone', `cannot list: ${earlierReleaseReason}`, {
-    cause,
-  });
 }

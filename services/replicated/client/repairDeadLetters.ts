@@ -1,10 +1,12 @@
 /** Delivers or discards the dead letters of one instance; see `applying/deadLetters.ts`. */
+import { asError } from '../../../actors/raftError.js';
 import type { RepairCommand } from '../model/systemCommand.js';
 import { noDeadLettersReason, type RepairReply } from '../reads/listing/instanceSummary.js';
-import { rejectionTextOf } from './sendRequest.js';
 
 type Reply = RepairReply & { readonly index?: number };
 
+/** The rejection of a group below feature level 10, which can discard only all dead letters. */
+const noDiscardUntilPattern = /^invalid system command: .*"operation":"discardUntil"/su;
 const noDiscardUntilReason =
   'sparing later dead letters needs feature level 10; ' +
   'finish the upgrade, or discard all of them with `raftchart actors discard`';
@@ -20,10 +22,8 @@ export async function repairDeadLetters(
   // The first messages may change the state that the filter has selected.
   const { where: _, ...unconditional } = command;
   let reply = await execute(command).catch((error: unknown): Reply => {
-    if (rejectionTextOf(error, 'noDiscardUntil') !== undefined)
-      return { outcome: 'rejected', reason: noDiscardUntilReason };
-    if (rejectionTextOf(error, 'noDeadLetters') === undefined) throw error;
-    return { outcome: 'skipped', reason: noDeadLettersReason };
+    if (!noDiscardUntilPattern.test(asError(error).message)) throw error;
+    return { outcome: 'rejected', reason: noDiscardUntilReason };
   });
   for (let before = Number.POSITIVE_INFINITY; (reply.remaining ?? before) < before; ) {
     before = reply.remaining!;

@@ -36,7 +36,7 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
-import { backoffMs, scheduleRetry, sleep } from '../../../actors/time/retry.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import { historyStateIds } from '../../../machines/xstate/xstateInternals.js';
 import { copyPacked, type Packed, pack, unpack } from '../model/packing/pack.js';
 import {
@@ -55,7 +55,6 @@ import {
   type InstanceQuery,
   type InstanceResult,
   type InstanceView,
-  level4MissingReason,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
@@ -99,13 +98,7 @@ import {
 } from './proxyLogic.js';
 import { repairDeadLetters } from './repairDeadLetters.js';
 import { ResultCalls, type ResultOptions } from './resultCall.js';
-import {
-  endedError,
-  isUnsupported,
-  levelProblemOf,
-  rejectionTextOf,
-  sendRequest,
-} from './sendRequest.js';
+import { endedError, sendRequest } from './sendRequest.js';
 import { storeMigration } from './storeMigration.js';
 import { waitForEnd } from './waitForEnd.js';
 
@@ -253,12 +246,6 @@ export function replicatedLogic<M extends AnyStateMachine>(
 ): ReplicatedLogic<M> {
   return new InstanceProxy(options).logic() as unknown as ReplicatedLogic<M>;
 }
-
-/**
- * How long a command waits for the feature level that it needs, in ms. A new
- * cluster reaches that level when its last server has connected.
- */
-const featureLevelWaitMs = 5_000;
 
 type ReadFlags = Pick<InstanceQuery, 'isRead'>;
 
@@ -416,12 +403,12 @@ class InstanceProxy {
     const fields = eventFieldsOf(options);
     if (options?.id === undefined && fields.start === undefined && !fields.omitsState) {
       const command = this.#eventCommand(packed, { ...activeTrace(), ...fields });
-      const result = await this.#submitWhenSupported<InstanceResult>(command, options);
+      const result = await this.#submit<InstanceResult>(command, options);
       const { index, handled } = result;
       return withReply({ index, snapshot: this.#snapshotAfter(result), handled }, result);
     }
     const result = await this.#executeSend({ events: [packed], ...fields }, options!);
-    // Below feature level 9, `outcomes` is empty if a `start` has used the same id.
+    // `outcomes` is empty if a `start` has used the same id below feature level 9.
     const [outcome = { handled: false }] = result.outcomes;
     if ('error' in outcome) throw decodeRejection(outcome);
     const state = fields.omitsState ? undefined : { snapshot: this.#snapshotIfAny(result) };
@@ -501,11 +488,9 @@ class InstanceProxy {
 
   #executeQueued(batch: EventBatch, options: CallOptions): Promise<Partial<SendResult>> {
     const { start, events, trace } = batch;
-    if (start === undefined && events.length > 1)
-      return this.#submit(this.#sendCommand(batch), options);
-    const command =
-      start === undefined ? this.#eventCommand(events[0]!, { trace }) : this.#sendCommand(batch);
-    return this.#submitWhenSupported(command, options, true);
+    const isSingle = start === undefined && events.length === 1;
+    const command = isSingle ? this.#eventCommand(events[0]!, { trace }) : this.#sendCommand(batch);
+    return this.#submit(command, options);
   }
 
   #eventCommand(event: Packed, fields: Pick<SendCommand, 'trace' | 'strict'>): object {
@@ -520,7 +505,7 @@ class InstanceProxy {
   }
 
   #executeSend(batch: EventBatch, { id, ...options }: ExecuteOptions): Promise<SendResult> {
-    return this.#submitWhenSupported(this.#sendCommand(batch, id), options);
+    return this.#submit(this.#sendCommand(batch, id), options);
   }
 
   #sendCommand(batch: EventBatch, id?: string): object {
@@ -534,40 +519,6 @@ class InstanceProxy {
       ...(id === undefined ? {} : { id }),
       ...senderVersionOf(release, hosted.name, batch),
     });
-  }
-
-  /**
-   * Retries until a timeout while the cluster lacks the feature level that the command needs. The
-   * long timeout of a queued event does not apply to that wait.
-   */
-  async #submitWhenSupported<R>(
-    command: object,
-    options?: CallOptions,
-    isQueued = false,
-  ): Promise<R> {
-    const deadline = options && new Deadline(this.#clock, options);
-    let endMs = isQueued
-      ? undefined
-      : options?.timeoutMs && this.#clock.monotonicMs() + options.timeoutMs;
-    for (let next = options; ; next = deadline?.nextOptions()) {
-      try {
-        return this.#noteTime(await this.#send<R>(command, next));
-      } catch (cause) {
-        const problem = levelProblemOf(cause, command);
-        if (problem === undefined && !isUnsupported(cause)) throw cause;
-        endMs ??= this.#clock.monotonicMs() + featureLevelWaitMs;
-        const remainingMs = Math.max(0, endMs - this.#clock.monotonicMs());
-        // An attempt that the deadline cuts short would have an unknown outcome.
-        const isLast = remainingMs < 2 * backoffMs('proposal');
-        await sleep(this.#clock, isLast ? remainingMs : backoffMs('proposal'));
-        if (!isLast) continue;
-        // Explain the error if the cluster lacks the `send` command. Other errors are clear.
-        if ((problem ?? rejectionTextOf(cause, 'noSendCommand')) === undefined) throw cause;
-        const reason = problem ?? `input and ids need feature level 4: ${level4MissingReason}`;
-        const error = new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
-        throw Object.assign(error, { origin: 'library', reason: 'unsupported' });
-      }
-    }
   }
 
   async #submit<R>(command: object, options?: CallOptions): Promise<R> {

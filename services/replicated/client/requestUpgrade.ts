@@ -9,7 +9,7 @@ import { toStored } from '../model/state/commandCodec.js';
 import { FitCheck, type UpgradeCheckResult, type UpgradeQuery } from '../step/adapting/fitCheck.js';
 import { checkCallOptions } from './checkOptions.js';
 import { type ActorConnection, groupsOf } from './followChanges.js';
-import { rejectionTextOf, sendRequest } from './sendRequest.js';
+import { sendRequest } from './sendRequest.js';
 
 /**
  * Upgrades all groups to a new machine version. First checks their instances in small batches, so
@@ -39,14 +39,7 @@ export async function upgrade(
   for (const [group, since] of checkedVersions) {
     // Each repetition of the command adapts another batch of instances.
     const command = toStored({ kind: 'upgrade', release: target, since });
-    do await sendRequest(group, 'execute', command, callOptions).catch(rethrowUpgradeError);
+    do await sendRequest(group, 'execute', command, callOptions);
     while ((await query(group, 0)).isAdapting === true);
   }
-}
-
-/** Rethrows an error from a log below feature level 7, as RAFT_VERSION if instances do not fit. */
-function rethrowUpgradeError(cause: unknown): never {
-  const refusal = rejectionTextOf(cause, 'incompatibleInstances');
-  if (refusal === undefined) throw cause;
-  throw decodeRejection({ error: refusal, reason: 'unfit' });
 }

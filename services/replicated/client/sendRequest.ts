@@ -6,16 +6,8 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { pickOptions } from '../../../machines/basics/knownOptions.js';
 import { decodeRejection, isRejected } from '../model/rejectionCodec.js';
-import { reasonOfText, rejectionTextOf } from '../model/rejectionTexts.js';
-import {
-  instanceEndedMessage,
-  level7MissingMessage,
-  level9MissingMessage,
-  rejectsUnhandled,
-} from '../model/state/instanceCommand.js';
+import { instanceEndedMessage } from '../model/state/instanceCommand.js';
 import type { ActorConnection } from './followChanges.js';
-
-export { rejectionTextOf } from '../model/rejectionTexts.js';
 
 /** A custom connection sees a rejection as an error, although it travels as a result. */
 const rejections: Envelope = {
@@ -46,17 +38,10 @@ export async function sendRequest<R>(
 
 function withReason(error: unknown): unknown {
   if (!(error instanceof RaftError) || error.reason !== undefined) return error;
-  // Below feature level 7 or without the envelope, a rejection arrives as text.
+  // Without the envelope, a rejection arrives as text.
   if (error.code === 'RAFT_APPLY_THREW') return decodeRejection({ error: error.message });
   if (error.code !== 'RAFT_TOO_LARGE') return error;
   return Object.assign(error, { origin: 'library', reason: 'tooLarge' });
-}
-
-/** Whether a request failed, without effect, because the cluster's feature level is too low. */
-export function isUnsupported(error: unknown): boolean {
-  // A custom connection may pass on only the message of an error.
-  const { message, reason = reasonOfText(String(message)) } = Object(error) as Partial<RaftError>;
-  return reason === 'unsupported';
 }
 
 /** Whether a request failed because the cluster is overloaded, or has no leader that responds. */
@@ -65,15 +50,6 @@ export function isOutage(error: unknown): boolean {
   return (
     ['RAFT_TIMEOUT', 'RAFT_OVERLOADED', 'RAFT_NOT_LEADER'].includes(code) || reason === 'overloaded'
   );
-}
-
-/** If a command has failed, without effect, for lack of feature level 7 or 9, returns why. */
-export function levelProblemOf(error: unknown, command: object): string | undefined {
-  if ('start' in command && rejectionTextOf(error, 'noCreateOption') !== undefined) {
-    if (command.start === false) return level7MissingMessage('create: false');
-    if (rejectsUnhandled(command.start)) return level9MissingMessage('rejectUnhandled');
-  }
-  return rejectionTextOf(error, 'noLevel7');
 }
 
 /** Returns the error for an event that is not sent, because its instance has ended. */

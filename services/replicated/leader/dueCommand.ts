@@ -12,8 +12,7 @@ export function feedsCommand({ store, releases }: InstanceViews): SystemCommand 
   const isActive =
     settings.length === (active?.size ?? 0) &&
     settings.every(([machine, keptBytes]) => active!.get(machine)?.keptBytes === keptBytes);
-  if (isActive || !supports(store.semanticsLevel, 'feeds')) return undefined;
-  return { kind: 'feeds', settings };
+  return isActive ? undefined : { kind: 'feeds', settings };
 }
 
 /** Tells the state that it has come from a backup, which only the servers' identities show. */

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
 import { Replica } from '../log/replica.js';
-import { newestSemantics } from '../model/semanticsVersions.js';
+import { adoptNewestSemantics, newestSemantics } from '../model/semanticsVersions.js';
 import { createMessage } from '../model/state/outbox.js';
 import { Releases } from '../step/machineVersions.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
@@ -34,7 +34,7 @@ function lead(rules = newestSemantics) {
     diagnostics: Object.assign(new Diagnostics(), { onWarning }),
     workerFeed: { workers: new Map() },
     deployment: { lacksCode: false, lead: () => () => {} },
-    semanticsLevelMax: newestSemantics,
+    getDigestCommand: () => undefined,
     idKeptMs: 1_000,
     isDraining: () => false,
     getMemory: () => undefined,
@@ -66,11 +66,12 @@ it('an idle leader schedules nothing, and one with messages looks at them once i
 });
 
 it('a leader proposes newer semantics soon after the level rises, and then rarely', () => {
-  const { tasks, clock, pending, level } = lead(newestSemantics - 1);
+  const { leaderContext, store, clock, pending, level } = lead(newestSemantics - 1);
+  const stop = adoptNewestSemantics({ ...leaderContext, level }, () => store);
   clock.advance(10);
   level.mockReturnValue(newestSemantics);
   expect([0, 20, 249, 1].map((ms) => (clock.advance(ms), pending.length))).toEqual([0, 1, 1, 2]);
-  tasks.stop();
+  stop();
   expect(clock.timers).toBe(0);
 });
 

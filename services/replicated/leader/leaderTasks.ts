@@ -1,9 +1,11 @@
-/** What a server does for its instances while it leads: side effects, messages and upgrades. */
+/**
+ * What a server does for its instances while it leads: side effects, messages and upgrades. These
+ * tasks start only once the log has reached the floor.
+ */
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { findPendingActivity } from '../log/applying/activityClaims.js';
 import type { Replica } from '../log/replica.js';
-import { adoptNewestSemantics } from '../model/semanticsVersions.js';
 import { IdExpiry, type IdExpiryOptions } from '../model/state/ids/idExpiry.js';
 import { parseAddress } from '../model/state/instance.js';
 import type { Delivery, Draft, LeaderAction } from '../model/stepResult.js';
@@ -41,8 +43,8 @@ export interface LeaderOptions
   /** Sends a command to the group that owns its shards. Undefined without shards. */
   readonly route: RouteCommand | undefined;
   readonly groupOf?: GroupOf | undefined;
-  /** The newest semantics that this state machine can use. */
-  readonly semanticsLevelMax: number;
+  /** Returns the command that compares the states of the servers, if one is due. */
+  readonly getDigestCommand: () => SystemCommand | undefined;
   readonly isDraining: () => boolean;
   readonly onActionError: ActionErrorListener | undefined;
 }
@@ -64,7 +66,6 @@ export class LeaderTasks {
   readonly #dueCommand: DueCommand;
   /** The active code with which each worker was last compared. */
   readonly #comparedWorkers = new Map<string, string>();
-  readonly #stopAdopting: () => void;
   readonly #stopDeploying: () => void;
   #cancelWaitCheck: Cancel | undefined;
 
@@ -130,14 +131,16 @@ export class LeaderTasks {
     });
     this.#dueCommand = new DueCommand(
       leaderContext,
-      () => feedsCommand(views) ?? restoredCommand(views, leaderContext.restoreTag),
+      () =>
+        options.getDigestCommand() ??
+        feedsCommand(views) ??
+        restoredCommand(views, leaderContext.restoreTag),
     );
     this.feedRetention = new FeedRetention(leaderContext, getStore, () => {
       const { usedBytes = 0, leastFreeBytes = 0 } = options.getMemory() ?? {};
       if (leastFreeBytes >= 0) return leastFreeBytes < usedBytes / 3 ? 'short' : 'free';
       return options.memoryGuard.isBeyondReserve ? 'exhausted' : 'full';
     });
-    this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
     this.#stopDeploying = deployment.lead(leaderContext);
     this.#scheduleWaitCheck();
   }
@@ -204,7 +207,6 @@ export class LeaderTasks {
 
   stop(): void {
     this.#cancelWaitCheck?.();
-    this.#stopAdopting();
     this.#stopDeploying();
     this.runner.stop();
     this.#rateExpiry.stop();

@@ -3,6 +3,9 @@ import { supports } from '../../../actors/capabilities.js';
 import { currentSteps, type StepSemantics } from '../step/evaluation/stepSemantics.js';
 import { legacySteps, level7Steps, level8Steps, level9Steps } from './legacy/legacySteps.js';
 
+/** How an instance is adapted if its stored chart has no labels of actions. */
+export const unlabelledSteps: StepSemantics = level8Steps;
+
 const legacyByLevel: StepSemantics[] = [];
 
 export function stepSemanticsOf(semanticsLevel: number): StepSemantics {

@@ -4,12 +4,7 @@
  * outcomes an id remembers, so they must not change.
  */
 import type { RejectionReason } from '../../../actors/raftError.js';
-import {
-  earlierReleaseReason,
-  invalidStartReason,
-  level7MissingPattern,
-  noCodeReason,
-} from './state/instanceCommand.js';
+import { earlierReleaseReason, noCodeReason } from './state/instanceCommand.js';
 
 const patterns: readonly (readonly [RejectionReason, RegExp])[] = [
   ['failed', /retry\(\) resumes it, forget\(\) removes it$/u],
@@ -28,33 +23,4 @@ const patterns: readonly (readonly [RejectionReason, RegExp])[] = [
 
 export function reasonOfText(message: string): RejectionReason {
   return patterns.find(([, pattern]) => pattern.test(message))?.[0] ?? 'threw';
-}
-
-/** The rejections of earlier releases that a client explains in words of its own. */
-const specialCases = {
-  /** A case of `unsupported`: the cluster lacks the `send` command itself. */
-  noSendCommand: new RegExp(`^send: .*${earlierReleaseReason}|^there is no such duty: `, 'su'),
-  /** The group's feature level is too low for `create: false` or `rejectUnhandled`. */
-  noCreateOption: new RegExp(`^${invalidStartReason}$`, 'u'),
-  /** The group is below feature level 7, and the step needs that. */
-  noLevel7: level7MissingPattern,
-  /** The server runs 0.5.0. */
-  noErasure: /^invalid system command: \{"duty":"(?:erase|purge)"/u,
-  /** The group is below feature level 9, and so has no dead letters. */
-  noDeadLetters: /^invalid system command: .*"operation":"(?:redeliver|discard)"/su,
-  /** The group is below feature level 10, and can discard only all dead letters of a receiver. */
-  noDiscardUntil: /^invalid system command: .*"operation":"discardUntil"/su,
-  /** 0.2.0 has mistaken a list query for the query of one instance. */
-  noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
-  /** An upgrade has found instances that the new version cannot run. */
-  incompatibleInstances: /version \d+ (?:does not have|cannot take over) .*/su,
-} as const;
-
-/** If `error` is that special case, returns the part of its message that says so. */
-export function rejectionTextOf(
-  error: unknown,
-  name: keyof typeof specialCases,
-): string | undefined {
-  const { message } = Object(error) as Partial<Error>;
-  return typeof message === 'string' ? specialCases[name].exec(message)?.[0] : undefined;
 }

@@ -1,7 +1,8 @@
 /**
  * Semantics levels, stored as `rules`: versions of this package's step semantics. Servers of two
  * releases may share a cluster and must compute the same state, so the log records which rules
- * apply. The leader moves the log to newer rules once every server supports them.
+ * apply. A leader raises the log to the floor at once, and to newer rules once every server
+ * supports them.
  *
  * 1. The first release. If a machine throws on an event from a timer or an activity, the event is
  *    dropped. A machine that ends in an error is removed like a final one. A delayed `raise`
@@ -14,7 +15,7 @@
  *    bounded. A step that finds the outbox full waits, instead of failing its instance. An entry
  *    is applied only once the log holds a seal of its result.
  * 6. Only the leader runs the machines. The log holds the results of their steps, and the structure
- *    of their charts. A state machine that cannot read ahead in its log stays at version 5.
+ *    of their charts.
  * 7. The reason of a rejection, and not its text, decides whether an id remembers it. `retry` does
  *    not deliver an event whose sender was told of a timeout. An object without a prototype
  *    stays so.
@@ -39,7 +40,7 @@
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { capabilities, supports } from '../../../actors/capabilities.js';
+import { capabilities, floorLevel } from '../../../actors/capabilities.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { SystemCommand, UpgradeCommand } from './systemCommand.js';
@@ -48,19 +49,6 @@ import type { SystemCommand, UpgradeCommand } from './systemCommand.js';
 export const actorSystemSemantics: number = capabilities.actorSystems;
 
 export const newestSemantics: number = capabilities.safeCalls;
-
-/** All versions of the step semantics. Each has the number of the feature level that added it. */
-const semanticsLevels = [
-  capabilities.basics,
-  capabilities.failedInstances,
-  actorSystemSemantics,
-  capabilities.boundedSteps,
-  capabilities.loggedResults,
-  capabilities.rejectionReasons,
-  capabilities.inboxes,
-  capabilities.keptMessages,
-  newestSemantics,
-];
 
 /** Every version number of the machines must be below this value. */
 export const versionsMax = 10 ** 15;
@@ -93,34 +81,36 @@ export function versionsOf({ release, rules }: UpgradeCommand): StoredVersions {
     : decodeRelease(release);
 }
 
-/** Returns the command that adopts the newest semantics that the level allows, if one is needed. */
+/**
+ * Returns the command that adopts the newest semantics that the level allows, and at least those of
+ * the floor, if one is needed.
+ */
 export function semanticsUpgradeCommand(
   { semanticsLevel }: Pick<InstanceStore, 'semanticsLevel'>,
   featureLevel: number,
 ): SystemCommand | undefined {
-  const allowedLevel = semanticsLevels.findLast((version) => version <= featureLevel) ?? 1;
-  if (semanticsLevel >= allowedLevel) return undefined;
-  return supports(allowedLevel, 'separateRules')
-    ? { kind: 'upgrade', release: separateRulesMark, rules: allowedLevel }
-    : { kind: 'upgrade', release: encodeRelease({ release: 0, rules: allowedLevel }) };
+  const rules = Math.max(floorLevel, Math.min(featureLevel, newestSemantics));
+  return semanticsLevel < rules
+    ? { kind: 'upgrade', release: separateRulesMark, rules }
+    : undefined;
 }
 
 /**
  * While this server leads, polls the cluster's feature level and proposes the newest step semantics
  * once that level allows them. Polling is needed because a server may connect after the election,
- * or restart with newer code. Returns a function that stops the polling.
+ * or restart with newer code, and because the command of `elected` may have been refused. Returns a
+ * function that stops the polling.
  */
 export function adoptNewestSemantics(
   leaderContext: LeaderContext<SystemCommand>,
   getInstanceStore: () => InstanceStore,
-  semanticsLevelMax: number,
 ): () => void {
+  const levelMax = leaderContext.level === undefined ? floorLevel : newestSemantics;
   let cancel = () => {};
   const schedulePoll = (pollCount: number) => {
-    if (leaderContext.level === undefined || getInstanceStore().semanticsLevel >= semanticsLevelMax)
-      return;
+    if (getInstanceStore().semanticsLevel >= levelMax) return;
     cancel = leaderContext.clock.schedule(backoffMs('featureLevel', pollCount), () => {
-      const level = Math.min(semanticsLevelMax, leaderContext.level!());
+      const level = leaderContext.level?.() ?? floorLevel;
       const command = semanticsUpgradeCommand(getInstanceStore(), level);
       if (command !== undefined) leaderContext.propose(command);
       // A proposal gets the longest interval to take effect.

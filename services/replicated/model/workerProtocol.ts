@@ -46,8 +46,9 @@ export interface Heartbeat {
   readonly release: number;
   /** The names of the worker's activities, by the stored name of their machine. */
   readonly activities: Readonly<Record<string, readonly string[]>>;
-  /** The keys of its activities in all its versions. A worker of release 0.5.0 sends none. */
+  /** The keys of its activities in all its versions. */
   readonly keys?: readonly string[];
+  /** Always set, because a leader of release 0.8.0 checks it. */
   readonly takesOffers?: true;
   /** Set by a former leader, which only finishes its attempts (`serverWorker.ts`). */
   readonly isServer?: true;

@@ -117,7 +117,7 @@ export class InstanceViews {
     const isAwaiting =
       release < this.#store.machinesVersion &&
       !this.isInEntry &&
-      this.#store.logsResults &&
+      this.code.showsStoredStates &&
       failure?.refusedBy === undefined;
     return isAwaiting ? { release, awaitsMigration: true } : { release };
   }

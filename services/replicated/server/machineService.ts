@@ -165,11 +165,11 @@ function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDest
     host.neighbours.connectionTo(destination).query(encodeHealthQuery(host.group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
       const { room, service, featureLevel = 0 } = decodeHealth(outcome.value);
-      const level = featureLevel === 0 ? ownFeatureLevel : featureLevel;
-      const obstacleFor = (shards: Shards): string | undefined => {
+      // A leader of release 0.8.0 reports 0 until all its members have connected.
+      const level = featureLevel || ownFeatureLevel;
+      const obstacleFor = (): string | undefined => {
         const theirs = service as ChartsInUse | undefined;
-        const needed =
-          level < ownFeatureLevel ? instances.prerequisiteOf(shards)?.level : undefined;
+        const needed = instances.prerequisiteOf()?.level;
         if (needed !== undefined && level < needed)
           return `${destination} needs feature level ${needed} for the shards; finish the upgrade`;
         const mismatch = describeMismatch(instances.chartsInUse(), theirs);

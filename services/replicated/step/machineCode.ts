@@ -68,6 +68,11 @@ export class MachineCode {
     return !this.host.isInEntry && this.release().version === this.host.store.machinesVersion;
   }
 
+  /** Whether a reader can be given a state that awaits its migration. */
+  get showsStoredStates(): boolean {
+    return true;
+  }
+
   /** Whether a step's result may end its batch; see `asLastStep`. */
   get mayEndBatches(): boolean {
     return true;

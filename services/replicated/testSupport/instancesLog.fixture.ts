@@ -1,17 +1,20 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
 
 import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
+import { floorLevel } from '../../../actors/capabilities.js';
 import { ManualClock } from '../../../testSupport/manualClock.js';
 import { Instances } from '../instances.js';
 import type { OfferedAttempt } from '../leader/activities/activityRun.js';
 import { attachSearch } from '../leader/searchHooks.js';
-import { newestSemantics } from '../model/semanticsVersions.js';
 import { type Stored } from '../model/state/commandCodec.js';
 import type { InstanceResult } from '../model/state/instanceCommand.js';
+import { recordedAt, StoredCharts } from '../model/state/storedCharts.js';
 import type { SystemCommand } from '../model/systemCommand.js';
 import type { InstanceUpdate } from '../reads/changes/watchable.js';
 import { replicate } from '../replicate.js';
 import { activityDefinitionOf } from '../step/activity.js';
+import { chartSetOf } from '../step/adapting/skeleton.js';
+import { adoptionOf } from './atLevel.fixture.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */
 export class InstancesLog {
@@ -48,9 +51,9 @@ export class InstancesLog {
     return this.instances.apply(command as never, entry);
   }
 
-  /** Moves the log to the newest rules that work without reading ahead in a log. */
+  /** Moves the log to the newest rules under which every server runs the machines. */
   adoptNewestSemantics(): this {
-    this.apply(this.instances.elected(newestSemantics)!);
+    this.apply(adoptionOf(5));
     return this;
   }
 
@@ -74,6 +77,7 @@ export class InstancesLog {
   /** Makes the server the leader. Its proposals are queued until `commit`. */
   becomeLeader(term = this.#term): this {
     this.#term = term;
+    this.#raiseToFloor();
     this.#stepDown = this.instances.lead({
       term,
       clock: this.clock,
@@ -81,6 +85,25 @@ export class InstancesLog {
         this.#proposed.push({ command: command as Stored<SystemCommand>, ended }),
     });
     return this;
+  }
+
+  /** A leader needs a log at the floor. No entry passes the gate, so steps still run directly. */
+  #raiseToFloor(): void {
+    const { store, releases } = this.instances[attachSearch]();
+    if (this.instances.deployment() === undefined)
+      this.instances.lookAhead({
+        clock: this.clock,
+        term: () => this.#term,
+        commitIndex: () => this.#index,
+        entryAt: () => undefined,
+        hasPeers: () => false,
+        pollVersions: () => {},
+        handOver: () => false,
+        beforeAppend: () => {},
+      } as never);
+    store.semanticsLevel = Math.max(store.semanticsLevel, floorLevel);
+    const own = chartSetOf(releases.codeFor(store.machinesVersion));
+    store.charts ??= StoredCharts.first(recordedAt(store.semanticsLevel, own), true);
   }
 
   stepDown(): this {

@@ -3,6 +3,7 @@
 import { ManualClock } from '../../../testSupport/manualClock.js';
 import type { PendingActivity } from '../log/applying/activityClaims.js';
 import { newestSemantics } from '../model/semanticsVersions.js';
+import { activityKeyOf } from '../model/state/codeIdentity.js';
 import type { Instance } from '../model/state/instance.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import { shardOfAddress } from '../model/state/shardMapping.js';
@@ -54,7 +55,15 @@ export function chartsWith(fields: Partial<StoredChart> = {}): StoredCharts {
 }
 
 export function heartbeatOf(worker: string, fields: object = {}): Heartbeat {
+  const { release = 1, activities = { m: ['work'] } } = fields as Partial<Heartbeat>;
+  const keys = Object.entries(activities).flatMap(([name, sources]) => {
+    const actors = Object.fromEntries(sources.map((source) => [source, 'activity']));
+    const chart = { name, skeleton: { actors } } as unknown as StoredChart;
+    return sources.map((source) => activityKeyOf(chart, release, source)!);
+  });
   return {
+    keys,
+    takesOffers: true,
     kind: 'heartbeat',
     worker,
     release: 1,

@@ -263,7 +263,7 @@ export function peerMachines(
 ): (edition: number, version?: PeerVersion) => Replicated<any> {
   const { createInterrupter, autoUpgrade, isOld } = given;
   const indexes = { peer: ['announced', 'key'] };
-  const options = { compareEveryMs: 200, indexes, [interrupterOption]: createInterrupter };
+  const options = { indexes, [interrupterOption]: createInterrupter };
   const create = (edition: number): Record<PeerVersion, Replicated<any>> => {
     const machinesOf = (version: PeerVersion) => ({
       peer: peerChart(version, edition, isOld),

@@ -12,5 +12,4 @@ export const waitTexts: Readonly<Record<ActivityWait, string>> = {
   isolation: 'a worker on which to try it apart, because it has lost several processes',
   acceptance: 'a worker to accept it',
   rate: "the activity's rate limit, or the end of a pause that an error's retryAfterMs has set",
-  upgrade: 'feature level 9, which its rate limit needs; upgrade raftchart on every server',
 };

@@ -112,8 +112,7 @@ export type ActivityWait =
   | 'slot'
   | 'isolation'
   | 'acceptance'
-  | 'rate'
-  | 'upgrade';
+  | 'rate';
 
 /** The invocations of one activity that wait for the same thing. */
 export interface WaitingActivities {

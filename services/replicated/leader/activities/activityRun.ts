@@ -121,11 +121,6 @@ export class ActivityRun {
   /** Aborts the current attempt. Undefined while no attempt is running. */
   #abortController: AbortController | undefined;
   #cancelTimer: Cancel | undefined;
-  /**
-   * The number of failed attempts, counted here if the log is too old (below feature level 4) to
-   * record them.
-   */
-  #localFailureCount = 0;
   #attemptStartMs = 0;
   #progressMs = 0;
   #span: OpenSpan | undefined;
@@ -263,7 +258,7 @@ export class ActivityRun {
           : unpackActivityInput(copyJson(activity.input), relay),
       token: this.token,
       id: idempotencyKeyOf(activity, instance),
-      attempt: (activity.attempt ?? 1) + this.#localFailureCount,
+      attempt: activity.attempt ?? 1,
     };
     const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrorClasses);
     withProgress(callFields, progress, saved);
@@ -371,10 +366,6 @@ export class ActivityRun {
   }
 
   #packProgress(progress: Progress): ProgressReport {
-    if (!supports(this.#options.getSemanticsLevel(), 'activityProgress')) {
-      const remedy = 'first upgrade raftchart on every server';
-      throw new Error(`sendBack and saveCheckpoint need feature level 7: ${remedy}`);
-    }
     const event = progress.event && { event: this.#packReport('event', progress.event).value };
     if (!('checkpoint' in progress)) return { kind: 'progress', ...event };
     const path = `the checkpoint of ${this.#displayName}`;
@@ -389,14 +380,13 @@ export class ActivityRun {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, source, claim, attempt = 1, failures = 0 } = this.#pending.activity;
-    const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
     const isUnknown = 'error' in outcome && this.#isInDoubt(outcome.error, limit);
     const isHeld = isUnknown && !this.#hasOwnLimit(limit);
     const delayMs =
       'error' in outcome && limit !== 'key' && limit !== 'interruptionsMax'
         ? retryDelayMs(
             isHeld ? { attempts: limits.attemptsInDoubtMax } : this.#definition?.retry,
-            failures + this.#localFailureCount + 1,
+            failures + 1,
             outcome.error,
             (thrown) => this.#reportWhenError(thrown),
             idempotencyKeyOf(this.#pending.activity, this.#pending.instance),
@@ -411,15 +401,10 @@ export class ActivityRun {
     this.#options.onAttemptEnded({
       address: this.#pending.instance.address,
       activity: source,
-      attempt: attempt + this.#localFailureCount,
+      attempt,
       durationMs: this.#options.clock.monotonicMs() - this.#attemptStartMs,
       failure: lastError && { thrown, message: lastError.message, retryInMs: delayMs },
     });
-    if (delayMs !== undefined && !hasActorSystems) {
-      this.#localFailureCount++;
-      this.#cancelTimer = this.#options.clock.schedule(delayMs, () => this.#runAttempt());
-      return;
-    }
     const fields =
       delayMs === undefined
         ? { ...this.#packOutcome(outcome, isUnknown), ...(isHeld && { doubt: lastError!.message }) }
@@ -463,10 +448,7 @@ export class ActivityRun {
 
   #packError(thrown: unknown): Packed {
     if (this.#keepsErrorClasses) return packThrown(thrown, withoutLargeFields);
-    if (this.#isPlainLogic) return packThrown(thrown, withErrors);
-    return supports(this.#options.getSemanticsLevel(), 'actorSystems')
-      ? packThrown(thrown, plainDataExtension)
-      : packError(thrown);
+    return packThrown(thrown, this.#isPlainLogic ? withErrors : plainDataExtension);
   }
 
   #packOutcome(

@@ -15,7 +15,6 @@
  */
 
 import type { AnyActorLogic, EventObject } from 'xstate';
-import { supports } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
 import {
@@ -133,7 +132,7 @@ export class ActivityRunner {
   constructor(options: RunnerOptions) {
     this.#outcomes = new OutcomeBatcher(options.leaderContext);
     const propose: RunOptions['propose'] = (command, onSettled) =>
-      command.kind === 'settle' && options.getStore().logsResults
+      command.kind === 'settle'
         ? this.#outcomes.propose(command, onSettled)
         : options.leaderContext.propose(command, onSettled);
     this.#options = {
@@ -693,7 +692,6 @@ export class ActivityRunner {
   #startable(lane: Lane<Task>): Iterable<Task> | undefined {
     const { waiting, isPromise, rate } = lane;
     if (rate !== undefined) {
-      if (!supports(this.#options.getStore().semanticsLevel, 'rateLimits')) return undefined;
       if (!lane.isComplete) return undefined;
       // Even a full lane gets an eligible task, whose wait raises the alert if attempts hang.
       return this.#throttle.isActive ? this.#withinRateAndMemory(lane) : this.#withinRate(lane);

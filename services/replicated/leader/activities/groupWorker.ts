@@ -1,6 +1,6 @@
 /** A worker's part in one group; see `workerProtocol.ts`. It uses callbacks, for the simulator. */
 import type { AnyActorLogic } from 'xstate';
-import { capabilities } from '../../../../actors/capabilities.js';
+import { floorLevel } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { childLogicsOf, isMachine } from '../../model/packing/childLogic.js';
@@ -47,7 +47,7 @@ export class GroupWorker {
   #heartbeat: Heartbeat;
   #version = 0;
   /** The group's semantics, as far as its claims show them. */
-  #semanticsLevel: number = capabilities.loggedResults;
+  #semanticsLevel: number = floorLevel;
   #cancelHeartbeat: Cancel | undefined;
   #cancelWatch: Cancel | undefined;
   #onDrained: (() => void) | undefined;
@@ -130,7 +130,7 @@ export class GroupWorker {
       this.#cancelWatch?.();
       this.#abortAll('its group was reset');
       this.#version = result.version;
-      this.#semanticsLevel = capabilities.loggedResults;
+      this.#semanticsLevel = floorLevel;
       this.#watchClaims();
     });
   }
@@ -168,8 +168,7 @@ export class GroupWorker {
         continue;
       }
       abort(activity.number);
-      const shown = activity.claim!.isOffer ? capabilities.workerOffers : 0;
-      this.#semanticsLevel = Math.max(this.#semanticsLevel, rules, shown);
+      this.#semanticsLevel = Math.max(this.#semanticsLevel, rules);
       const attempt = { address, activity, logic: this.#logicOf(address, activity, release) };
       this.#attempts.set(activity.number, attempt);
       if (!activity.claim!.isOffer) this.#run(attempt, activity);

@@ -3,14 +3,13 @@ import { assign, createMachine } from 'xstate';
 import { isDecision } from '../../../../actors/applying/logAhead.js';
 import { replicate } from '../../replicate.js';
 import { type ActivityCall, type ActivityOptions, activity } from '../../step/activity.js';
-import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';
 import type { OfferedAttempt } from './activityRun.js';
 
 const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
 
 /** Starts three servers with a workflow of three activities, which take 50 ms each. */
-async function start(options: ActivityOptions = {}, level = 6) {
+async function start(options: ActivityOptions = {}) {
   const src = activity(() => Promise.resolve(), options);
   const stage = (onDone: string) => ({ invoke: { src, onDone } });
   const flow = createMachine({
@@ -38,7 +37,7 @@ async function start(options: ActivityOptions = {}, level = 6) {
     });
     return true;
   };
-  const deployment = new Deployment(atLevel(level, machines), 3, 1, { intercept });
+  const deployment = new Deployment(machines, 3, 1, { intercept });
   const actor = (name: 'flow' | 'counter' | 'alarm', key: string) =>
     machines.actor(deployment.connection, name, key);
   await deployment.wait(1_000);
@@ -106,14 +105,11 @@ it('a step claims no more activities than `concurrency` allows', async () => {
   expect([counts.runningMax, calls.length]).toEqual([2, 18]);
 });
 
-it.each([
-  [6, 2],
-  [5, keys.length],
-])('at level %i, events with ids take %i entries, and count once', async (level, commands) => {
-  const { deployment, actor, counts } = await start({}, level);
+it('events with ids share entries, and count once', async () => {
+  const { deployment, actor, counts } = await start();
   const add = (key: string) => actor('counter', key).execute({ type: 'add' }, { id: 'once' });
   const first = await deployment.settle(Promise.all(keys.map(add)));
-  expect(counts.commands).toBe(commands);
+  expect(counts.commands).toBe(2);
   const second = await deployment.settle(Promise.all(keys.map(add)));
   expect(second.map(({ index, snapshot }) => [index, snapshot!.context])).toEqual(
     first.map(({ index }) => [index, { count: 1 }]),

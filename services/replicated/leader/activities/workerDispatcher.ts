@@ -7,7 +7,6 @@
  */
 
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
-import { supports } from '../../../../actors/capabilities.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
 import {
   findPendingActivity,
@@ -342,9 +341,8 @@ export class WorkerDispatcher {
     best.slots.take(kind);
     this.#lastTurns.set(kind, ++this.#turnCount);
     if (isSuspect(losses)) best.suspects = 'none';
-    const [{ worker, leaseMs, takesOffers }, { key }] = [best.heartbeat, needed];
-    const isOffer = takesOffers === true && supports(store.semanticsLevel, 'workerOffers');
-    const optional = { ...(key && { key }), ...(isOffer && { isOffer }), ...(rate && { rate }) };
+    const [{ worker, leaseMs }, { key }] = [best.heartbeat, needed];
+    const optional = { ...(key && { key }), isOffer: true as const, ...(rate && { rate }) };
     return { ...replacementOf(pending.activity), worker, leaseMs, wasLost, ...optional };
   }
 

@@ -2,7 +2,6 @@
  * Tells an operator which worker has which code, and why attempts wait. Any server may get such a
  * query, so the report infers the leader's reasons from the state and the heartbeats in the log.
  */
-import { supports } from '../../../../actors/capabilities.js';
 import { isPromiseLogic } from '../../../../machines/xstate/xstateInternals.js';
 import type {
   ActivityWait,
@@ -124,9 +123,8 @@ export class WorkerReport {
       const policy = ratePolicyOf(code, machine?.activityLogic(activity.source));
       if (policy === undefined) continue;
       if (!byPolicy.has(policy)) byPolicy.set(policy, []);
-      if (!supports(store.semanticsLevel, 'rateLimits')) waits.set(activity, 'upgrade');
       // A key function must not see the input of another version.
-      else if (instance.release === code.version) byPolicy.get(policy)!.push(activity);
+      if (instance.release === code.version) byPolicy.get(policy)!.push(activity);
     }
     for (const [policy, activities] of byPolicy) {
       for (const [index, bucket] of policy.bucketsOf(activities, interrupter).entries()) {

@@ -168,14 +168,6 @@ describe('the leader of an automatic upgrade to version 2', () => {
     expect([propose.mock.calls, clock.timers]).toEqual([[], 0]);
   });
 
-  it('names the feature level that a conversion of payloads awaits', () => {
-    const code = [{ ...second, payloads: new Map([['m', {}]]) }, releaseOf(machine)];
-    const { status, clock, propose } = lead(1, { deployed: 2 }, code);
-    clock.advance(2_000);
-    expect(status()!.blockedBy).toContain('needs feature level 7');
-    expect(propose).not.toHaveBeenCalled();
-  });
-
   it('polls no member once the earlier version is removed', () => {
     const { clock, pollVersions } = lead(2, {}, [second]);
     clock.advance(2_000);
@@ -479,16 +471,10 @@ describe('a server with other charts', () => {
     expect(statusAfter(0).notReady === undefined).toBe(isReady);
   });
 
-  it.each([
-    ['needs feature level 7', { semanticsLevel: 6 }],
-    ['deploy version 3', { machinesVersion: 3 }],
-  ])('checks nothing if it says "%s"', (remedy, fields) => {
-    const { store, statusAfter, onUnfit, tryInstance } = startServer({
-      version: 2,
-      payloads: new Map([['m', {}]]),
-    });
-    Object.assign(store, fields);
-    expect(statusAfter(250).notReady).toContain(remedy);
+  it('checks nothing if its version is outdated', () => {
+    const { store, statusAfter, onUnfit, tryInstance } = startServer({ version: 2 });
+    store.machinesVersion = 3;
+    expect(statusAfter(250).notReady).toContain('deploy version 3');
     expect([onUnfit.mock.calls.length, tryInstance.mock.calls.length]).toEqual([1, 0]);
   });
 
@@ -521,12 +507,6 @@ describe('a server with other charts', () => {
     const { store, statusAfter } = startServer();
     store.isPlaceholder = true;
     expect(statusAfter(250).notReady).toContain('is checking');
-  });
-
-  it('needs no feature level for the conversions of the active version', () => {
-    const { store, statusAfter } = startServer({ version: 2, payloads: new Map([['m', {}]]) });
-    Object.assign(store, { semanticsLevel: 6, machinesVersion: 2 });
-    expect(statusAfter(250).notReady).toBeUndefined();
   });
 
   it('does not warn if they are active by the end of a check', () => {
@@ -611,17 +591,6 @@ it('a log that has only logged results needs no old code, also after a restore',
   expect([use.needsSnapshot(0), use.replaysWithCode(0)]).toEqual([false, false]);
   use.update({ ...store, logsResults: false } as InstanceStore, 0);
   expect(use.replaysWithCode(9)).toBe(true);
-});
-
-it.each([
-  ['no leader', undefined],
-  ['version 2 cannot take over 1 instance', 'unfit'],
-])('an upgrade whose command fails with "%s" has the reason %s', async (message, reason) => {
-  const execute = () => Promise.reject(new Error(message));
-  const error = await upgrade({ query: async () => ({ unfit: {} }), execute } as never, 2).catch(
-    Object,
-  );
-  expect([error.message, error.reason]).toEqual([message, reason]);
 });
 
 it.each([

@@ -24,7 +24,6 @@
 
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { LogAhead } from '../../../../actors/applying/logAhead.js';
-import { supports } from '../../../../actors/capabilities.js';
 import { rankSuccessors } from '../../../../actors/membership/successors.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type {
@@ -33,19 +32,21 @@ import type {
   VersionsByServer,
 } from '../../../../actors/versionStatus.js';
 import type { Upgrader } from '../../log/applying/upgrader.js';
+import type { Instance } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { type GroupMemory, reserveFraction } from '../../model/state/memoryBudget.js';
 import {
   type Activation,
+  baseLayoutOf,
   type ChartSet,
   deployIdOf,
   recordedAt,
+  type StoredCharts,
 } from '../../model/state/storedCharts.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
 import { BackgroundCheck, type Obstacle } from '../../step/adapting/fitCheck.js';
 import { oncePerShape } from '../../step/adapting/fittingShapes.js';
 import { addGrowth, describeShortage, roomFor } from '../../step/adapting/migrationGrowth.js';
-import { payloadLevelProblem } from '../../step/adapting/payloadVersions.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
 import type { MachineRelease, Releases } from '../../step/machineVersions.js';
 import { leaderStatus } from './describeVersions.js';
@@ -90,6 +91,21 @@ export function hasCodeFor(
   const code = releases.codeFor(machinesVersion);
   const isSameVersion = machinesVersion === 0 || machinesVersion === code.version;
   return isSameVersion && charts?.isActive(chartSetOf(code)) === true;
+}
+
+/**
+ * Throws if a deploy edits an active chart that has no labels of actions, since it could not tell
+ * which actions and timers are new. A leader with the active code records the labels.
+ */
+function assertLabelled(instance: Instance, charts: StoredCharts, target: ChartSet): void {
+  const chart = charts.hasActiveLayout(instance) ? charts.chartOf(instance) : undefined;
+  if (chart === undefined || chart.actions !== undefined) return;
+  const next = target.charts.find(({ name }) => name === chart.name);
+  if (next === undefined) return;
+  if (target.version === charts.version && baseLayoutOf(next.layout) === baseLayoutOf(chart.layout))
+    return;
+  const remedy = 'start the servers once with unchanged machines, and then deploy';
+  throw new Error(`an earlier release of raftchart has stored its chart; ${remedy}`);
 }
 
 export class Deployment {
@@ -145,7 +161,7 @@ export class Deployment {
   /** Why this server cannot take over, if that is known. */
   get #blockedBy(): string | undefined {
     if (!this.lacksCode) return undefined;
-    if (!this.#isOutdated) return this.#levelProblem ?? this.#obstacle;
+    if (!this.#isOutdated) return this.#obstacle;
     const [active, own] = [this.#host.getStore().machinesVersion, this.#code.version];
     const remedy = `deploy version ${active}, or give these machines a higher version`;
     return `the log is at version ${active} of the machines, and this server has ${own}: ${remedy}`;
@@ -156,7 +172,7 @@ export class Deployment {
     const { term, servers } = this.#search ?? {};
     if (!this.#isStaging || !servers || term !== this.#leader?.term || own.active === 0)
       return undefined;
-    const blockedBy = this.#isUpgradeDue ? (this.#levelProblem ?? this.#obstacle) : undefined;
+    const blockedBy = this.#isUpgradeDue ? this.#obstacle : undefined;
     return leaderStatus(own, servers, this.#host.releases.newest.autoUpgrade === true, blockedBy);
   }
 
@@ -283,7 +299,7 @@ export class Deployment {
     const { charts, machinesVersion: release, semanticsLevel } = store;
     const known = this.#labelled;
     if (known?.semanticsLevel === semanticsLevel && known.charts === charts) return undefined;
-    if (!supports(semanticsLevel, 'enteredStates')) return undefined;
+    if (store.isBelowFloor) return undefined;
     if (release === 0 || !hasCodeFor(store, releases)) return undefined;
     const set = charts!.relabelledBy(
       recordedAt(semanticsLevel, chartSetOf(releases.codeFor(release))),
@@ -305,22 +321,14 @@ export class Deployment {
     const { version, autoUpgrade } = this.#host.releases.newest;
     const servers = this.#search?.servers;
     if (!this.#isStaging || !autoUpgrade || !servers || this.lacksCode) return false;
-    const { machinesVersion, isBounded, upgradedFrom } = this.#host.getStore();
-    const isPending =
-      machinesVersion > 0 && machinesVersion < version && isBounded && upgradedFrom === 0;
+    const { machinesVersion, upgradedFrom } = this.#host.getStore();
+    const isPending = machinesVersion > 0 && machinesVersion < version && upgradedFrom === 0;
     return isPending && [...servers.values()].every((it) => it?.deployed === version);
   }
 
   get #isOutdated(): boolean {
     const { releases } = this.#host;
     return !releases.isDevelopment && this.#code.version < this.#host.getStore().machinesVersion;
-  }
-
-  get #levelProblem(): string | undefined {
-    const { semanticsLevel, machinesVersion } = this.#host.getStore();
-    const isEarly =
-      this.#code.version > machinesVersion && !supports(semanticsLevel, 'codeIdentity');
-    return isEarly ? payloadLevelProblem(this.#code) : undefined;
   }
 
   #hasActiveCode({ chartSets, deployed }: ServerVersions): boolean {
@@ -402,8 +410,9 @@ export class Deployment {
   /** Returns the check of the instances, unless this server's version is too old for any. */
   #fitCheck(): BackgroundCheck | undefined {
     const { log, tryInstance } = this.#host;
+    const { isDevelopment } = this.#host.releases;
     const [store, code, { lacksCode }] = [this.#host.getStore(), this.#code, this];
-    if (this.#isOutdated || this.#levelProblem || store.isPlaceholder) return undefined;
+    if (this.#isOutdated || store.isPlaceholder) return undefined;
     if (lacksCode && store.charts === undefined) return undefined;
     const id = deployIdOf(chartSetOf(code), store.charts);
     if (this.#check?.id === id && this.#check.fit.host.store === store) return this.#check.fit;
@@ -414,7 +423,11 @@ export class Deployment {
         store,
         recordedAt(store.semanticsLevel, chartSetOf(code)),
         // An instance that the active charts could not adapt either is no reason to keep those.
-        (it) => !(lacksCode && it.failure?.refusedBy !== undefined) && tryInstance(it, code),
+        (it) => {
+          if (lacksCode && it.failure?.refusedBy !== undefined) return false;
+          if (lacksCode && !isDevelopment) assertLabelled(it, store.charts!, chartSetOf(code));
+          return tryInstance(it, code);
+        },
         (growth) => growth && (fit.growth = addGrowth(fit.growth, growth)),
       ),
       shortageOf: (growth) => describeShortage(growth, roomFor(store, this.#host.getMemory())),

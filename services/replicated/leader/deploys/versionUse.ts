@@ -10,14 +10,19 @@ export class VersionUse {
   #logsResults = false;
   /** The index up to which a replay runs the machines, if the later entries have logged results. */
   #lastEvaluatedIndex = 0;
+  #isBelowFloor = true;
+  /** The index of the entry that has raised a log with instances to the floor. */
+  #floorIndex = 0;
 
   /** Call it whenever the entry at `index` may have changed the versions; with 0 for a snapshot. */
   update(
-    { upgradedFrom, machinesVersion, logsResults, version }: InstanceStore,
+    { upgradedFrom, machinesVersion, logsResults, isBelowFloor, version }: InstanceStore,
     index: number,
   ): void {
     if (logsResults && !this.#logsResults && version > 0) this.#lastEvaluatedIndex = index;
     this.#logsResults = logsResults;
+    if (!isBelowFloor && this.#isBelowFloor && version > 0) this.#floorIndex = index;
+    this.#isBelowFloor = isBelowFloor;
     const oldest = upgradedFrom || machinesVersion;
     if (oldest === this.#current) return;
     if (this.#current > 0) this.#lastIndexes.set(this.#current, index);
@@ -36,10 +41,8 @@ export class VersionUse {
     return !this.#logsResults || snapshotIndex < this.#lastEvaluatedIndex;
   }
 
-  /** Whether a new snapshot would end the need for old code. */
+  /** Whether a new snapshot would end the need for old code, or for the rules below the floor. */
   needsSnapshot(snapshotIndex: number): boolean {
-    return (
-      snapshotIndex < this.#lastEvaluatedIndex || this.oldestAfter(snapshotIndex) < this.#current
-    );
+    return snapshotIndex < this.#floorIndex || this.oldestAfter(snapshotIndex) < this.#current;
   }
 }

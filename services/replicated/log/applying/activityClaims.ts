@@ -4,7 +4,6 @@
  */
 
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
-import { supports } from '../../../../actors/capabilities.js';
 import { activityKeyOf } from '../../model/state/codeIdentity.js';
 import {
   type Activity,
@@ -57,6 +56,11 @@ interface ClaimedInstance {
   version: number;
 }
 
+/** An offer that no worker has accepted is not an attempt, so its loss interrupts nothing. */
+export function isAccepted({ isOffer }: NonNullable<Activity['claim']>): boolean {
+  return !isOffer;
+}
+
 /**
  * Assigns activities to the leader of `term`, and returns them. Skips activities that have ended,
  * are in a migrating shard, or were already claimed in this term, and those beyond the budget of
@@ -67,6 +71,7 @@ export function claimActivities(
   { numbers, isTransferred, rates }: ClaimCommand,
   entry: ClaimEntry,
   addClaim = withClaim,
+  isAttempt = isAccepted,
 ): readonly PendingActivity[] {
   const byAddress = new Map<string, ClaimedInstance>();
   const claims: (readonly [address: string, activity: Activity])[] = [];
@@ -85,9 +90,7 @@ export function claimActivities(
     if (activity.claim?.term === entry.term) continue;
     // A retry and a move both release the claim, so only a former leader leaves one behind.
     const isHandedOver = isTransferred === true && activity.claim?.term === entry.term - 1;
-    // An offer that no worker has accepted is not an attempt, so nothing was interrupted.
-    const isOffer = activity.claim?.isOffer && supports(store.semanticsLevel, 'replacedOffers');
-    const wasLost = activity.claim !== undefined && !isHandedOver && !isOffer;
+    const wasLost = activity.claim !== undefined && !isHandedOver && isAttempt(activity.claim);
     const next = addClaim(store, { instance: claimed.instance, activity }, entry, wasLost);
     claimed.activities.set(number, chargeRate(store, next, rates?.[number], entry.at));
     claimed.version = store.reserveVersion();
@@ -118,7 +121,7 @@ export function assignActivity(
     const count = wasLost && { interruptions: (activity.interruptions ?? 0) + 1 };
     return void replaceActivity(store, pending, { ...withoutClaim(activity, instance), ...count });
   }
-  if (assignment.isServer && supports(store.semanticsLevel, 'serverWorkers')) {
+  if (assignment.isServer) {
     if (activity.claim === undefined || leaseMs === undefined) return;
     const claim = { ...activity.claim, worker, leaseMs, isServer: true } as const;
     return void replaceActivity(store, pending, { ...activity, claim });
@@ -145,7 +148,7 @@ function chargeRate(
   rate: unknown,
   atMs: number,
 ): Activity {
-  if (!rate || !isRateCharge(rate) || !supports(store.semanticsLevel, 'rateLimits')) return claimed;
+  if (!rate || !isRateCharge(rate)) return claimed;
   if (!claimed.claim!.isOffer) store.rates.charge(rate, atMs);
   return { ...claimed, claim: { ...claimed.claim!, rate } };
 }
@@ -190,7 +193,7 @@ export function chartOfActivity({ charts }: InstanceStore, { instance }: Invoked
 export function isClaimOutdated(store: InstanceStore, pending: PendingActivity): boolean {
   const { instance, activity } = pending;
   if (activity.claim!.release !== undefined) return true;
-  if (store.upgradedFrom === 0 || !supports(store.semanticsLevel, 'codeIdentity')) return false;
+  if (store.upgradedFrom === 0) return false;
   return (
     instance.release < store.machinesVersion || store.charts?.hasActiveLayout(instance) === false
   );

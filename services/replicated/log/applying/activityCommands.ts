@@ -28,6 +28,7 @@ import {
   beginAttempt,
   claimActivities,
   findClaimedActivity,
+  isAccepted,
   type PendingActivity,
   replaceActivity,
   resetInterruptions,
@@ -47,6 +48,7 @@ const checkpointDelivery: Delivery = {
 export class ActivityCommands {
   protected readonly parts: CoreParts;
   protected readonly withClaim: typeof withClaim = withClaim;
+  protected readonly isAttempt: typeof isAccepted = isAccepted;
 
   constructor(parts: CoreParts) {
     this.parts = parts;
@@ -55,7 +57,7 @@ export class ActivityCommands {
   claim(command: ClaimCommand, entry: AppliedEntry): void {
     const { store, observer } = this.parts.context;
     for (const number of command.numbers) this.#adaptOwnerOf(number);
-    for (const pending of claimActivities(store, command, entry, this.withClaim))
+    for (const pending of claimActivities(store, command, entry, this.withClaim, this.isAttempt))
       observer?.onClaim(pending);
   }
 

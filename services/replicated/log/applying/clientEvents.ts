@@ -1,7 +1,6 @@
 /** Applies the events of clients, deduplicates them by their ids, and builds the replies. */
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
 import { copyPacked, unpack } from '../../model/packing/pack.js';
 import type { PackedState } from '../../model/packing/packedState.js';
@@ -27,7 +26,6 @@ import {
   type InstanceCommand,
   type InstanceResult,
   type InstanceView,
-  invalidStartReason,
   type Rejected,
   rejectsUnhandled,
   resolveAddress,
@@ -227,17 +225,15 @@ export class ClientEvents {
     return { index, outcomes, ...created, ...this.#currentView(command, address, draft) };
   }
 
-  /** Throws what a server of an earlier release would, if the log does not allow a command yet. */
-  assertSupported({ start }: SendCommand): void {
-    if (rejectsUnhandled(start) && !this.#hasStrictCalls)
-      throw new Rejection('invalid', invalidStartReason);
+  /** Throws if the log's semantics do not allow a command. */
+  assertSupported(_command: SendCommand): void {}
+
+  /** Whether one id can serve a `start` and an event. */
+  protected get sharesIds(): boolean {
+    return true;
   }
 
-  get #hasStrictCalls(): boolean {
-    return supports(this.parts.context.store.semanticsLevel, 'strictCalls');
-  }
-
-  /** Tells the client that it may put such commands into a batch. */
+  /** Tells a client of release 0.8.0 that it may put such commands into a batch. */
   withBatchHint(result: SendResult): SendResult {
     return Object.assign(result, { isBatchable: true });
   }
@@ -322,7 +318,7 @@ export class ClientEvents {
   protected receiptOf(command: SendCommand, address: string): Receipt | undefined {
     if (command.id === undefined) return undefined;
     const stored = this.parts.context.store.receipts.get(address, command.id);
-    const receipt = stored && this.#hasStrictCalls ? receiptFor(command, stored) : stored;
+    const receipt = stored && this.sharesIds ? receiptFor(command, stored) : stored;
     if (receipt !== undefined && this.isStrict(command) && wasIgnored(receipt)) return undefined;
     const type = receipt?.unknownType;
     return type !== undefined && this.#knows(command.machine, type) ? undefined : receipt;
@@ -397,7 +393,7 @@ export class ClientEvents {
 
   #store(receipt: Receipt, isBrief: boolean): void {
     const { receipts } = this.parts.context.store;
-    const stored = this.#hasStrictCalls ? receipts.get(receipt.address, receipt.id) : undefined;
+    const stored = this.sharesIds ? receipts.get(receipt.address, receipt.id) : undefined;
     this.receipts.add(stored === undefined ? receipt : combineReceipts(stored, receipt), isBrief);
   }
 

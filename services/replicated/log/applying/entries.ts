@@ -8,7 +8,7 @@
  * subclasses in `../legacy` override them for the entries of earlier releases.
  */
 import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { type Capability, supports } from '../../../../actors/capabilities.js';
+import { supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
 import { floorAt } from '../../model/logTimeFloor.js';
 import { withBareTags, withBuffers } from '../../model/packing/tagPaths.js';
@@ -21,18 +21,24 @@ import type { InstanceCommand, RequestOptions } from '../../model/state/instance
 import { watermarksOf } from '../../model/state/outbox.js';
 import {
   type Decision,
-  invalidCommandError,
   isDecision,
   parseSystemCommand,
   type SystemCommand,
 } from '../../model/systemCommand.js';
 import { parseCursor } from '../../reads/feeds/feedCursor.js';
+import type { MachineCode } from '../../step/machineCode.js';
 import type { ActivityCommands } from './activityCommands.js';
 import type { Repairs, RepairsParts } from './repairs.js';
 
 export interface EntriesParts extends RepairsParts {
   readonly activities: ActivityCommands;
   readonly repairs: Repairs;
+}
+
+/** The code and the bookkeeping of one version of the semantics. */
+export interface Implementation {
+  readonly code: MachineCode;
+  readonly entries: Entries;
 }
 
 export class Entries {
@@ -56,7 +62,6 @@ export class Entries {
       if (command.kind === 'send') return events.withBatchHint(events.sendAll(command, index, at));
       if (command.kind === 'batch') return events.sendBatch(command, index, at, messages);
       if (!isDecision(command)) return { index, ...this.#applySystemCommand(command, entry) };
-      if (command.kind === 'results') context.observer?.onSeal();
       return { index };
     } catch (thrown) {
       if (thrown instanceof CannotApply || !this.returnsRejection(request)) throw thrown;
@@ -86,13 +91,17 @@ export class Entries {
 
   /** Returns undefined for a single event. Throws for a command that is not valid. */
   protected parse(request: unknown): SystemCommand | undefined {
-    const command = parseSystemCommand(request);
-    if (command === undefined) return undefined;
-    if (command.kind === 'send') this.parts.events.assertSupported(command);
-    // An earlier release does not know a later command, and all servers must get the same result.
-    if (!supports(this.parts.context.store.semanticsLevel, capabilityOf(command)))
-      throw invalidCommandError(request);
-    return command;
+    return parseSystemCommand(request);
+  }
+
+  /** Whether a command may deliver only its first messages. */
+  protected isDivisible(command: { readonly isDivisible?: boolean }): boolean {
+    return command.isDivisible === true;
+  }
+
+  /** The version rises without a feed too, because a speculation does not know the feeds. */
+  protected countErasure(): void {
+    this.parts.context.store.reserveVersion();
   }
 
   protected returnsRejection(request: unknown): boolean {
@@ -171,8 +180,10 @@ export class Entries {
         store.machinesVersion ||= context.catalog(command.release ?? 1).version;
         const received = messages.accept(command.messages, command);
         if (received.length === command.messages.length) return undefined;
-        const isDivisible = command.isDivisible === true && supports(store.semanticsLevel, 'turns');
-        if (command.kind === 'deliverExtended' || (isDivisible && received.length > 0))
+        if (
+          command.kind === 'deliverExtended' ||
+          (this.isDivisible(command) && received.length > 0)
+        )
           return { received: watermarksOf(received) };
         // The sending group then resends them all, and those that were applied are skipped.
         throw new Rejection('overloaded', 'some messages must wait for a later entry; try again');
@@ -209,8 +220,7 @@ export class Entries {
         const address = addressOf(command.machine, command.key);
         if (store.get(address)) return { exists: true };
         this.parts.deadLetters.drop(address, 'discarded');
-        // The version rises without a feed too, because a speculation does not know the feeds.
-        if (supports(store.semanticsLevel, 'feeds')) store.reserveVersion();
+        this.countErasure();
         store.feeds?.onErasure(address);
         return store.receipts.erase(address) ? undefined : { isPartial: true };
       }
@@ -257,16 +267,4 @@ export class Entries {
     if (isNewer) context.watchers.recent.reset(store.version);
     upgrader.sweep();
   }
-}
-
-/** Returns what a command of feature level 8 or later needs. */
-function capabilityOf(command: SystemCommand): Capability {
-  const name = command.kind === 'repair' ? command.operation : command.kind;
-  if (name === 'expireRates') return 'rateLimits';
-  if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
-  if (name === 'removeFinished' || name === 'discardUntil') return 'safeCalls';
-  if (name === 'restored') return 'restoredVersions';
-  if (name === 'feeds') return 'feeds';
-  if (name === 'feedProgress' || name === 'trimFeed') return 'feedReaders';
-  return name === 'catchUp' ? 'inboxes' : 'basics';
 }

@@ -34,7 +34,6 @@ export interface EntryObserver {
   onHeartbeat(heartbeat: Heartbeat): void;
   onLinkWait(wait: LinkWait): void;
   onFeedProgress(report: FeedReport): void;
-  onSeal(): void;
   onDigest(check: SystemCommand & { readonly kind: 'check' }, entry: AppliedEntry): void;
 }
 

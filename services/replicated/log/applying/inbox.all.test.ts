@@ -9,7 +9,6 @@ import { instance } from '../../step/messages/instanceLogic.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';
-import { prerequisiteOf } from '../sharding/shardTransfer.js';
 
 const name = { machine: 'desk', key: 'k' };
 
@@ -238,24 +237,4 @@ it('a full inbox still takes the outputs of children, and leaves other messages'
   const items: unknown[] = await seen();
   expect(items.filter((it) => typeof it === 'number')).toEqual(upTo(8));
   expect(items.filter((it) => typeof it === 'string').join('')).toBe('abcdef');
-});
-
-it('a shard with an inbox moves only to a group of feature level 8', async () => {
-  const { repair, send, store, tell } = start(9);
-  const all = { first: 0, last: 255 };
-  await send({ type: 'hello' });
-  await repair('pause');
-  expect(prerequisiteOf(store(), all)?.level).toBe(7);
-  await tell({ type: 'note', n: 1 });
-  const prerequisite = prerequisiteOf(store(), all)!;
-  const isRefusedAt = async (level?: number) => {
-    const { deployment, send: sendThere } = start(level);
-    await sendThere({ type: 'hello' });
-    const result = deployment.connection.execute(prerequisite.command as never);
-    return deployment.settle(result).then(
-      () => false,
-      (error) => prerequisite.isUnmet(error),
-    );
-  };
-  expect([prerequisite.level, await isRefusedAt(7), await isRefusedAt()]).toEqual([8, true, false]);
 });

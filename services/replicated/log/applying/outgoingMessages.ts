@@ -1,6 +1,5 @@
 /** Collects the messages that the steps of one log entry send or return. */
 
-import { supports } from '../../../../actors/capabilities.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import { withErrors } from '../../model/packing/packExtensions.js';
 import { parseState } from '../../model/packing/packedState.js';
@@ -165,8 +164,7 @@ export class OutgoingMessages {
 
   /** Call it if an instance will not take the event on which it failed, which may be a bounce. */
   declineFailedEvent({ failure }: Instance): void {
-    if (failure?.declined && supports(this.context.store.semanticsLevel, 'keptMessages'))
-      this.push(failure.declined);
+    if (failure?.declined) this.push(failure.declined);
   }
 
   /** Adds a message as it is. */

@@ -8,7 +8,6 @@
  */
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { capabilities } from '../../../../actors/capabilities.js';
 import type { MemorySize } from '../../../platform/operations/memory/processMemory.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
@@ -49,8 +48,7 @@ import {
   StepTimeout,
   upgradeEvent,
 } from '../../step/stepRunner.js';
-import { MigrationTimeout } from '../../step/timeLimit.js';
-import { stepSemanticsOf } from '../stepSemanticsOf.js';
+import { unlabelledSteps } from '../stepSemanticsOf.js';
 
 /** How many instances one log entry upgrades. Rounded up to whole pages. */
 const instancesPerBatch = 256;
@@ -150,11 +148,11 @@ export class Upgrader {
 
   /** `target` is this server's code for `version`. */
   protected recheck(target: MachineRelease, version: number, since: number): void {
-    const { table, hasActorSystems, logsResults } = this.host.getStore();
+    const { table } = this.host.getStore();
     const changed = [...table.instances()].filter((it) => it.version > since);
     let count = 0;
     const trial = (instance: Instance): false => {
-      const isFull = hasActorSystems && count++ < recheckedMax;
+      const isFull = count++ < this.recheckedMax;
       this.#runStep(instance, () => {
         if (isFull) this.tryAdapting(instance, target);
         else this.tryMigrating(instance, target);
@@ -163,11 +161,19 @@ export class Upgrader {
     };
     const check = new FitCheck((error) => {
       if (error instanceof CannotApply || error instanceof Backpressure) throw error;
-      return error instanceof (logsResults ? StepTimeout : MigrationTimeout);
+      return this.isTimeout(error);
     });
     for (const instance of changed) check.add(instance, trial);
     const problem = check.refusalOf(version);
     if (problem !== undefined) throw new Rejection('unfit', problem);
+  }
+
+  protected get recheckedMax(): number {
+    return recheckedMax;
+  }
+
+  protected isTimeout(error: unknown): boolean {
+    return error instanceof StepTimeout;
   }
 
   /** Switches the log to other charts. */
@@ -306,9 +312,7 @@ function optionsFor(
 ): DraftOptions {
   const { actions, fields } = charts?.chartOf(instance) ?? {};
   if (!options.semantics.entersStates || fields) return options;
-  const semantics = actions
-    ? { ...options.semantics, refusesGuesses: false }
-    : stepSemanticsOf(capabilities.enteredStates - 1);
+  const semantics = actions ? { ...options.semantics, refusesGuesses: false } : unlabelledSteps;
   return { ...options, semantics, stepContext: { ...options.stepContext, checksDelays: false } };
 }
 

@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, setup } from 'xstate';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { createCluster } from '../../../../actors/cluster.js';
-import { boundMembers } from '../../../platform/sharding/shardable/delegateMembers.js';
-import { replicate } from '../../replicate.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
-import { emptyStore, scriptedLeader } from '../../testSupport/stores.fixture.js';
+import { emptyStore } from '../../testSupport/stores.fixture.js';
 import { DeterminismCheck } from './determinismCheck.js';
 import { DigestChecks, RecentDigests } from './divergenceDetection.js';
 import { NotDeterministic } from './nondeterminismGuards.js';
@@ -17,49 +14,6 @@ const counter = setup({ types: { context: {} as { count: number } } }).createMac
 const add = { type: 'add' };
 
 describe('state digests', () => {
-  it('are proposed by the leader some time after a change', () => {
-    const leader = new InstancesLog(counter, { compareEveryMs: 500 }).becomeLeader(7);
-    const follower = new InstancesLog(counter);
-    for (const log of [leader, follower]) log.send(add);
-    leader.clock.advance(499);
-    expect(leader.proposed).toEqual([]);
-    leader.clock.advance(1);
-    const digest = leader.instances.digest();
-    const check = { duty: 'check', index: 1, digest };
-    expect(leader.proposed).toEqual([check]);
-    for (const log of [leader, follower]) log.send(add);
-    expect(() => follower.apply(check)).not.toThrow();
-    leader.commit();
-    leader.clock.advance(500);
-    expect(leader.proposed).toMatchObject([{ duty: 'check', index: 3 }]);
-  });
-
-  it('are proposed at once when the log switches to level 5, and go on without seals', () => {
-    const leader = new InstancesLog(counter).becomeLeader();
-    leader.send(add);
-    leader.adoptNewestSemantics().clock.advance(1);
-    expect(leader.proposed).toMatchObject([{ duty: 'check', digest: leader.instances.digest() }]);
-    leader.commit().send(add);
-    leader.clock.advance(60_000);
-    expect(leader.proposed).toMatchObject([{ duty: 'check' }]);
-  });
-
-  it('are not proposed again while the state is unchanged', () => {
-    const leader = new InstancesLog(counter, { compareEveryMs: 500 }).becomeLeader();
-    leader.send(add);
-    leader.clock.advance(500);
-    leader.commit();
-    leader.clock.advance(5_000);
-    leader.send({ type: 'look' });
-    leader.clock.advance(5_000);
-    expect(leader.proposed).toEqual([]);
-    leader.stepDown();
-    leader.send(add);
-    leader.clock.advance(5_000);
-    expect(leader.proposed).toEqual([]);
-    expect(leader.clock.timers).toBe(0);
-  });
-
   it('stop a diverged server with an error that has both digests and a remedy', () => {
     const log = new InstancesLog(counter);
     log.send(add);
@@ -91,42 +45,6 @@ describe('state digests', () => {
     log.instances.restore(new InstancesLog(counter).instances.snapshot());
     expect(() => log.apply({ duty: 'check', index: 1, digest: 'another' })).not.toThrow();
   });
-
-  it('stop the followers if a wrapper hides the log from a nondeterministic machine', async () => {
-    let times = 0;
-    const odd = setup({ types: { context: {} as { seen: number } } }).createMachine({
-      context: { seen: 0 },
-      on: { add: { actions: assign({ seen: () => ++times }) } },
-    });
-    const machines = replicate({ odd }, { compareEveryMs: 20, traps: false });
-    const stateMachine = (id: string) => {
-      const members = boundMembers(machines(id));
-      delete members.lookAhead;
-      return members;
-    };
-    const cluster = await createCluster({ servers: 3, stateMachine });
-    const failures: Promise<unknown>[] = [];
-    try {
-      const leader = cluster.leader()!.id;
-      for (const [id, server] of cluster.servers) {
-        if (id === leader) continue;
-        failures.push(
-          new Promise((resolve) => {
-            server.events$.subscribe({
-              next: (event) => event.type === 'failed' && resolve(event.error),
-            });
-          }),
-        );
-      }
-      await machines.actor(cluster, 'odd', 'k').execute({ type: 'add' });
-      for (const failure of failures) {
-        expect(await failure).toMatchObject({ code: 'RAFT_DIVERGED' });
-      }
-    } finally {
-      await cluster.stop();
-    }
-    expect(failures).toHaveLength(2);
-  });
 });
 
 it('a step whose repetition sends another event to an activity is not deterministic', () => {
@@ -144,35 +62,31 @@ it('a step whose repetition sends another event to an activity is not determinis
 });
 
 it.each([false, true])(
-  'a new leader hurries only if the switch lacks a digest (has one: %s)',
+  'a digest is due only if the switch lacks one (has one: %s)',
   (hasDigest) => {
-    const checks = new DigestChecks({
-      getStore: emptyStore,
-      hasSeals: () => true,
-      wallMs: () => 0,
-    });
-    const { leaderContext, clock, pending } = scriptedLeader();
+    const checks = new DigestChecks({ getStore: emptyStore, wallMs: () => 0 });
     checks.onCommand(1);
+    expect(checks.dueCommand()).toBeUndefined();
     checks.requireDigest();
     if (hasDigest) checks.onDigest({ kind: 'check', index: 1, digest: '' }, 1, 'ignored');
-    checks.lead(leaderContext, 1_000);
-    clock.advance(1);
-    expect(pending).toHaveLength(hasDigest ? 0 : 1);
+    expect(checks.dueCommand()?.kind).toBe(hasDigest ? undefined : 'check');
   },
 );
 
-it('a log that has had no instance needs no digest at its switch to level 5', () => {
-  const leader = new InstancesLog(counter).becomeLeader().adoptNewestSemantics();
-  leader.clock.advance(1);
+it('the leader of a log without seals proposes one digest after the switch', () => {
+  const leader = new InstancesLog(counter);
+  leader.send(add);
+  leader.adoptNewestSemantics().becomeLeader();
+  expect(leader.proposed).toEqual([{ duty: 'check', index: 2, digest: leader.instances.digest() }]);
+  leader.commit().send(add);
+  leader.clock.advance(60_000);
   expect(leader.proposed).toEqual([]);
 });
 
 it('a replay that differs takes no snapshot, and stops at its end or the first seal', () => {
   const store = emptyStore(4);
-  let hasSeals = false;
   const checks = new DigestChecks({
     getStore: () => store,
-    hasSeals: () => hasSeals,
     wallMs: () => 0,
   });
   checks.onCommand(1);
@@ -181,6 +95,6 @@ it('a replay that differs takes no snapshot, and stops at its end or the first s
   expect(checks.isVerified(false)).toBe(false);
   const diverged = expect.objectContaining({ code: 'RAFT_DIVERGED' });
   expect(() => checks.assertReplayMatches()).toThrow(diverged);
-  hasSeals = true;
+  store.semanticsLevel = 5;
   expect(() => checks.beforeEntry()).toThrow(diverged);
 });

@@ -1,11 +1,10 @@
 /**
- * Detects replicas that have diverged, while the log has no seals (`hashSeals.ts`). The leader
- * writes a digest of its state to the log, and a server whose own digest differs stops.
+ * Verifies the entries that have no seals (`hashSeals.ts`). Their leaders wrote digests of the state
+ * to the log, and a server whose own digest differs stops. The leader that raises such a log to the
+ * floor writes the last digest.
  */
 
-import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import type { Cancel } from '../../../../actors/time/clock.js';
 import { formatDigest, type StateDigest } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
@@ -13,15 +12,12 @@ import { historyError } from './hashSeals.js';
 
 export interface DigestHost {
   getStore(): InstanceStore;
-  /** Whether seals verify each entry, so that digests are needless. */
-  hasSeals(): boolean;
   wallMs(): number;
 }
 
 export class DigestChecks {
   readonly #host: DigestHost;
   readonly #digests = new RecentDigests();
-  #proposer: DigestProposer | undefined;
   /** The entry after which the replayed state differs from the log's latest digest, or 0. */
   #differsAfter = 0;
   /** Whether the log has switched to seals, and no digest covers the entries before that yet. */
@@ -31,25 +27,21 @@ export class DigestChecks {
     this.#host = host;
   }
 
-  /** Proposes digests until the returned function is called. */
-  lead(leaderContext: LeaderContext<SystemCommand>, intervalMs: number): () => void {
-    this.#proposer = new DigestProposer(leaderContext, this.#digests, intervalMs);
-    if (this.#lacksDigest) this.#proposer.scheduleNow();
-    return () => {
-      this.#proposer?.stop();
-      this.#proposer = undefined;
-    };
+  /** Returns the digest that the leader must propose, if the log lacks its last one. */
+  dueCommand(): SystemCommand | undefined {
+    if (!this.#lacksDigest) return undefined;
+    const index = this.#digests.lastIndex;
+    const latest = this.#digests.get(index);
+    return latest && { kind: 'check', index, digest: formatDigest(latest) };
   }
 
   onCommand(index: number): void {
     this.#digests.record(index, this.#host.getStore().digest);
-    if (!this.#host.hasSeals()) this.#proposer?.schedule();
   }
 
   /** Call it when a log that has instances switches to seals. */
   requireDigest(): void {
     this.#lacksDigest = true;
-    this.#proposer?.scheduleNow();
   }
 
   onDigest(
@@ -73,12 +65,12 @@ export class DigestChecks {
 
   /** No seal may record a state that a digest in the log contradicts. */
   beforeEntry(): void {
-    if (this.#differsAfter > 0 && this.#host.hasSeals()) this.assertReplayMatches();
+    if (this.#differsAfter > 0 && this.#host.getStore().isBounded) this.assertReplayMatches();
   }
 
   /** Without seals, a replayed state is verified only at the end of the replay. */
   isVerified(isReplaying: boolean): boolean {
-    return this.#differsAfter === 0 && (!isReplaying || this.#host.hasSeals());
+    return this.#differsAfter === 0 && (!isReplaying || this.#host.getStore().isBounded);
   }
 
   assertReplayMatches(): void {
@@ -86,49 +78,6 @@ export class DigestChecks {
     const index = this.#differsAfter;
     const problem = `have reached another state after entry ${index} than the log records`;
     throw historyError(problem, this.#host.wallMs());
-  }
-}
-
-class DigestProposer {
-  readonly #leaderContext: LeaderContext<SystemCommand>;
-  readonly #digests: RecentDigests;
-  readonly #intervalMs: number;
-  #cancelTimer: Cancel | undefined;
-  /** The last digest proposed. An unchanged digest is not proposed again. */
-  #lastProposedDigest: string | undefined;
-
-  constructor(
-    leaderContext: LeaderContext<SystemCommand>,
-    digests: RecentDigests,
-    intervalMs: number,
-  ) {
-    this.#leaderContext = leaderContext;
-    this.#digests = digests;
-    this.#intervalMs = intervalMs;
-    this.schedule();
-  }
-
-  /** Schedules a proposal of the state digest, unless one is pending. Called after each command. */
-  schedule(delayMs = this.#intervalMs): void {
-    this.#cancelTimer ??= this.#leaderContext.clock.schedule(delayMs, () => {
-      this.#cancelTimer = undefined;
-      const { lastIndex: index } = this.#digests;
-      const latest = this.#digests.get(index);
-      const digest = latest && formatDigest(latest);
-      if (digest === undefined || digest === this.#lastProposedDigest) return;
-      this.#lastProposedDigest = digest;
-      this.#leaderContext.propose({ kind: 'check', index, digest });
-    });
-  }
-
-  scheduleNow(): void {
-    this.stop();
-    this.schedule(0);
-  }
-
-  stop(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
   }
 }
 

@@ -27,9 +27,6 @@ import {
   stateHashOf,
 } from './hashSeals.js';
 
-/** The pause before steps that may be slow, in ms. A heartbeat brings followers to the entry. */
-const regroupMs = 100;
-
 export class HashSealGate {
   readonly #host: SpeculationHost;
   readonly #slowSteps: SlowSteps;
@@ -42,7 +39,6 @@ export class HashSealGate {
   #verdicts: readonly VerdictCommand[] = [];
   #callCount = 0;
   #stepCount = 0;
-  #regroup: { readonly index: number; readonly untilMs: number } | undefined;
 
   constructor(host: SpeculationHost, slowSteps: SlowSteps) {
     this.#host = host;
@@ -144,19 +140,12 @@ export class HashSealGate {
   #awaitSeal(record: EntryRecord): false {
     const { log } = this.#host;
     const { entry } = record;
-    const mayBeSlow = this.#slowSteps.arePossible(entry);
     if (log.role() !== 'deciding') {
-      if (!mayBeSlow || log.role() !== 'following') return false;
+      if (!this.#slowSteps.arePossible(entry) || log.role() !== 'following') return false;
       this.#slowSteps.tolerate(entry.index, this.#slowSteps.silenceMsFor(entry));
       return this.#decisions.poll();
     }
-    if (!record.isComplete && record.interruption === undefined) {
-      const nowMs = log.clock.monotonicMs();
-      if (this.#regroup?.index !== entry.index)
-        this.#regroup = { index: entry.index, untilMs: nowMs + regroupMs };
-      if (mayBeSlow && nowMs < this.#regroup.untilMs) return this.#decisions.poll();
-      this.#speculate(record, undefined);
-    }
+    if (!record.isComplete && record.interruption === undefined) this.#speculate(record, undefined);
     const decision = record.isComplete ? createSeal(this.#records) : record.interruption;
     if (decision === undefined) return this.#decisions.yield();
     log.decide(toStored(decision));

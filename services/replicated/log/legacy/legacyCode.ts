@@ -52,6 +52,10 @@ export class LegacyCode extends Level9Code {
     return !this.host.store.logsResults || super.migratesReads;
   }
 
+  override get showsStoredStates(): boolean {
+    return this.host.store.logsResults;
+  }
+
   override draftOptions(seed: number, lastNumber: number): DraftOptions {
     return Object.assign(super.draftOptions(seed, lastNumber), { assertSupported });
   }

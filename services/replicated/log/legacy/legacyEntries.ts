@@ -1,6 +1,6 @@
 /**
  * The entries of earlier releases, which `model/semanticsVersions.ts` describes. This folder serves
- * a replay of an older log, a cluster with older servers, and a wrapper without `lookAhead`.
+ * a replay of an older log, and at the floor a cluster with servers of the previous release.
  *
  * Each override reads the log's rules when it is called, because the entry that adopts newer rules
  * ends under them. Old logs must replay with the same result, so no behaviour here may change.
@@ -14,7 +14,7 @@ import { withBuffers, withoutBuffers } from '../../model/packing/tagPaths.js';
 import { storedKindOf } from '../../model/state/commandCodec.js';
 import { earlierReleaseReason, invalidStartReason } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
-import type { SystemCommand } from '../../model/systemCommand.js';
+import { invalidCommandError, type SystemCommand } from '../../model/systemCommand.js';
 import { Entries } from '../applying/entries.js';
 import type { EntryContext } from '../applying/entryContext.js';
 import { createParts } from '../applying/semantics.js';
@@ -51,7 +51,44 @@ export function isSealedAsUnknown(
   return capability !== undefined && !supports(semanticsLevel, capability);
 }
 
-export class LegacyEntries extends Entries {
+/** Returns what a command of feature level 8 or later needs. */
+function capabilityOf(command: SystemCommand): Capability {
+  const name = command.kind === 'repair' ? command.operation : command.kind;
+  if (name === 'expireRates') return 'rateLimits';
+  if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
+  if (name === 'removeFinished' || name === 'discardUntil') return 'safeCalls';
+  if (name === 'restored') return 'restoredVersions';
+  if (name === 'feeds') return 'feeds';
+  if (name === 'feedProgress' || name === 'trimFeed') return 'feedReaders';
+  return name === 'catchUp' ? 'inboxes' : 'basics';
+}
+
+/** The entries of feature level 9 and below. */
+export class Level9Entries extends Entries {
+  /** An earlier release does not know a later command, and all servers must get the same result. */
+  protected override parse(request: unknown): SystemCommand | undefined {
+    const command = super.parse(request);
+    if (command === undefined) return undefined;
+    if (command.kind === 'send') this.parts.events.assertSupported(command);
+    if (!this.supports(capabilityOf(command))) throw invalidCommandError(request);
+    return command;
+  }
+
+  protected override isDivisible(command: { readonly isDivisible?: boolean }): boolean {
+    return this.supports('turns') && super.isDivisible(command);
+  }
+
+  protected override countErasure(): void {
+    if (this.supports('feeds')) super.countErasure();
+  }
+
+  protected supports(capability: Capability): boolean {
+    return supports(this.parts.context.store.semanticsLevel, capability);
+  }
+}
+
+/** The entries below feature level 7. */
+export class LegacyEntries extends Level9Entries {
   readonly #digests: DigestChecks | undefined;
 
   constructor(context: EntryContext, digests: DigestChecks | undefined) {
@@ -77,14 +114,14 @@ export class LegacyEntries extends Entries {
   }
 
   protected override decode(stored: unknown): unknown {
-    return this.#supports('exactClasses') ? withBuffers(stored) : stored;
+    return this.supports('exactClasses') ? withBuffers(stored) : stored;
   }
 
   protected override parse(request: unknown): SystemCommand | undefined {
     const command = super.parse(request);
     if (command && 'start' in command && command.start === false)
       throw new Error(invalidStartReason);
-    if (!command || this.#supports(capabilityByKind[command.kind] ?? 'basics')) return command;
+    if (!command || this.supports(capabilityByKind[command.kind] ?? 'basics')) return command;
     if (command.kind !== 'repair') throw new Error(`${command.kind}: ${earlierReleaseReason}`);
     throw new Error(`${command.operation}: ${earlierReleaseReason}, or is down`);
   }
@@ -107,10 +144,6 @@ export class LegacyEntries extends Entries {
     if (wasBounded || !store.isBounded) return;
     store.workMax = limits.workPerEntryMax;
     if (store.version > 0) this.#digests?.requireDigest();
-  }
-
-  #supports(capability: Capability): boolean {
-    return supports(this.parts.context.store.semanticsLevel, capability);
   }
 }
 

@@ -5,25 +5,19 @@
 import { supports } from '../../../../actors/capabilities.js';
 import type { Instance } from '../../model/state/instance.js';
 import type { Draft } from '../../model/stepResult.js';
-import type { UpgradeCheckResult, UpgradeQuery } from '../../step/adapting/fitCheck.js';
-import { payloadLevelProblem } from '../../step/adapting/payloadVersions.js';
 import type { MachineRelease } from '../../step/machineVersions.js';
+import { MigrationTimeout } from '../../step/timeLimit.js';
 import { Upgrader } from '../applying/upgrader.js';
 import { olderServerReason } from './singleActorStepper.js';
 
 export class LegacyUpgrader extends Upgrader {
-  override check(query: UpgradeQuery): UpgradeCheckResult {
-    const { machinesVersion, semanticsLevel } = this.host.getStore();
-    const isMigration = machinesVersion > 0 && query.upgrade > machinesVersion;
-    const problem = isMigration && payloadLevelProblem(this.targetOf(query.upgrade));
-    if (problem) throw new Error(problem);
-    if (supports(semanticsLevel, 'versionedOptions') || !isMigration) return super.check(query);
-    const { machines } = this.targetOf(query.upgrade);
-    for (const name of this.host.releases.codeFor(machinesVersion).machines.keys()) {
-      if (!machines.has(name))
-        throw new Error(`the machine ${name} cannot be removed while ${olderServerReason}`);
-    }
-    return super.check(query);
+  protected override get recheckedMax(): number {
+    return this.host.getStore().hasActorSystems ? super.recheckedMax : 0;
+  }
+
+  protected override isTimeout(error: unknown): boolean {
+    if (this.host.getStore().logsResults) return super.isTimeout(error);
+    return error instanceof MigrationTimeout;
   }
 
   override begin(version: number, since: number | undefined): void {

@@ -4,14 +4,56 @@
  *
  * Every rejected message returns to its sender, and is dropped uncounted if the sender does not
  * take it. A call's messages share the budget and the turn of their entry. The fields that a group
- * of a later level adds to messages and filters are ignored.
+ * of a later level adds to messages and filters are ignored. So are the rates of activities, and the
+ * mark of a former leader's attempt. The loss of an offer counts as an interruption. An id
+ * serves either a `start` or an event.
  */
+import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
+import { supports } from '../../../../actors/capabilities.js';
+import { Rejection } from '../../model/rejection.js';
+import type { Instance } from '../../model/state/instance.js';
+import {
+  invalidStartReason,
+  rejectsUnhandled,
+  type SendCommand,
+} from '../../model/state/instanceCommand.js';
 import type { Message } from '../../model/state/outbox.js';
-import type { RepairCommand } from '../../model/systemCommand.js';
+import type { ClaimCommand, RepairCommand } from '../../model/systemCommand.js';
+import type { AssignCommand } from '../../model/workerProtocol.js';
 import type { RepairReply } from '../../reads/listing/instanceSummary.js';
 import type { Refusal } from '../applying/rejectedMessages.js';
 import type { Semantics } from '../applying/semantics.js';
 import { level9Semantics } from './level9Semantics.js';
+
+class Level8OutgoingMessages extends level9Semantics.OutgoingMessages {
+  override declineFailedEvent(instance: Instance): void {
+    if (supports(this.context.store.semanticsLevel, 'keptMessages'))
+      super.declineFailedEvent(instance);
+  }
+}
+
+class Level8Events extends level9Semantics.ClientEvents {
+  override assertSupported({ start }: SendCommand): void {
+    if (rejectsUnhandled(start)) throw new Rejection('invalid', invalidStartReason);
+  }
+
+  protected override get sharesIds(): boolean {
+    return false;
+  }
+}
+
+class Level8Activities extends level9Semantics.ActivityCommands {
+  protected override readonly isAttempt = (): boolean => true;
+
+  override claim({ rates: _, ...command }: ClaimCommand, entry: AppliedEntry): void {
+    super.claim(command, entry);
+  }
+
+  override assign(command: AssignCommand, entry: AppliedEntry): void {
+    const assignments = command.assignments.map(({ rate: _rate, isServer: _, ...rest }) => rest);
+    super.assign({ ...command, assignments }, entry);
+  }
+}
 
 class Level8DeadLetters extends level9Semantics.DeadLetters {
   override countDropped(): void {}
@@ -52,6 +94,9 @@ class Level8Repairs extends level9Semantics.Repairs {
 
 export const level8Semantics: Semantics = {
   ...level9Semantics,
+  OutgoingMessages: Level8OutgoingMessages,
+  ActivityCommands: Level8Activities,
+  ClientEvents: Level8Events,
   DeadLetters: Level8DeadLetters,
   RejectedMessages: Level8RejectedMessages,
   MessageDelivery: Level8Delivery,

@@ -36,7 +36,7 @@ const worker = createMachine({
 /** Starts three simulated servers. `speedOf` may depend on whether a server leads. */
 async function startCluster(
   speedOf: (isLeader: boolean) => SimulatedInterrupterOptions = () => ({}),
-  level = 6,
+  level = 10,
 ) {
   const interrupters: SimulatedInterrupter[] = [];
   let leader: string | undefined;
@@ -95,7 +95,7 @@ async function startCluster(
   };
 }
 
-describe.each([5, 6])('at feature level %i, an endless step', (level) => {
+describe.each([5, 10])('at feature level %i, an endless step', (level) => {
   const start = () => startCluster(undefined, level);
 
   it('fails its instance, and others are served, also after a restart of all servers', async () => {
@@ -110,28 +110,6 @@ describe.each([5, 6])('at feature level %i, an endless step', (level) => {
     // The restarted servers have found the timeout in the log before they came to the step.
     expect(interrupters.slice(3).map((item) => item.interruptionCount)).toEqual([0, 0, 0]);
     await expectEqualReplicas();
-  });
-
-  it('causes no election after an earlier one, although the leader is silent', async () => {
-    const { cluster, settle, send, restartAll } = await start();
-    const { simulation } = cluster;
-    const terms = () => simulation.view().map(({ snapshot }) => snapshot?.context.currentTerm);
-    await settle(send('ann', { ms: endless }));
-    if (level === 5) await restartAll();
-    // Once every server has had an interruption, none hands its leadership over.
-    for (const key of level === 5 ? [] : ['cy', 'di']) {
-      await settle(send(key, { ms: endless }));
-      await cluster.runUntil(cluster.nowMs + 1_500);
-    }
-    const termsBefore = terms();
-    // A simulated step takes no virtual time, so a paused leader stands for a busy one.
-    onWork = () => {
-      onWork = () => {};
-      cluster.clock.schedule(1_200, simulation.begin({ kind: 'pause', server: 'leader' }));
-    };
-    expect(await settle(send('bob', { ms: endless }))).toContain('timed out');
-    await cluster.runUntil(cluster.nowMs + 1_500);
-    expect(terms()).toEqual(termsBefore);
   });
 
   it.each([
@@ -163,7 +141,28 @@ describe.each([5, 6])('at feature level %i, an endless step', (level) => {
   });
 });
 
-describe.each([5, 6])('at feature level %i, only the speed of the leader counts:', (level) => {
+it('an endless step causes no election after an earlier one, although the leader is silent', async () => {
+  const { cluster, settle, send } = await startCluster();
+  const { simulation } = cluster;
+  const terms = () => simulation.view().map(({ snapshot }) => snapshot?.context.currentTerm);
+  await settle(send('ann', { ms: endless }));
+  // Once every server has had an interruption, none hands its leadership over.
+  for (const key of ['cy', 'di']) {
+    await settle(send(key, { ms: endless }));
+    await cluster.runUntil(cluster.nowMs + 1_500);
+  }
+  const termsBefore = terms();
+  // A simulated step takes no virtual time, so a paused leader stands for a busy one.
+  onWork = () => {
+    onWork = () => {};
+    cluster.clock.schedule(1_200, simulation.begin({ kind: 'pause', server: 'leader' }));
+  };
+  expect(await settle(send('bob', { ms: endless }))).toContain('timed out');
+  await cluster.runUntil(cluster.nowMs + 1_500);
+  expect(terms()).toEqual(termsBefore);
+});
+
+describe.each([5, 10])('at feature level %i, only the speed of the leader counts:', (level) => {
   it('a step that only the leader cannot finish fails everywhere', async () => {
     const { settle, send, read, expectEqualReplicas } = await startCluster(
       (isLeader) => ({ slowness: isLeader ? 3 : 1 }),

@@ -20,15 +20,8 @@ import type { Shards } from '../../../platform/sharding/shardable/shardRanges.js
 import { type Stored, toStored } from '../../model/state/commandCodec.js';
 import { type FeedEntry, type FeedSettings, Feeds } from '../../model/state/feeds.js';
 import { Receipts } from '../../model/state/ids/receipts.js';
-import {
-  type Activity,
-  hasCheckpoint,
-  type Instance,
-  type Message,
-  type Timer,
-} from '../../model/state/instance.js';
+import { type Activity, type Instance, type Timer } from '../../model/state/instance.js';
 import { bytesPerCharacter, roughBytesOf } from '../../model/state/instanceBytes.js';
-import { earlierReleaseReason } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import {
@@ -39,7 +32,6 @@ import {
 } from '../../model/state/storedCharts.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
 import type { ShardArrival } from '../../reads/changes/changeRing.js';
-import { isExtended } from '../../step/messages/links.js';
 import { withoutClaim } from '../applying/activityClaims.js';
 import {
   instanceLine,
@@ -173,49 +165,21 @@ function sectionsOf(
   return sections;
 }
 
-/** Whether a group below feature level 7 would lose or misread data of the shards. */
-function hasNewerData(store: InstanceStore, { first, last }: Shards): boolean {
-  if (store.receipts.bytesOfShards(first, last) > 0) return true;
-  // The charts tell of parents, whose states would be costly to read.
-  if (supports(store.semanticsLevel, 'instanceLinks') && store.charts?.hasLinks === true)
-    return true;
-  for (let shard = first; shard <= last; shard++) {
-    for (const instance of store.table.instancesOfShard(shard)) {
-      const { parent, pause, failure } = instance;
-      if (parent !== undefined || pause?.inbox.some(isExtended) === true) return true;
-      if ((failure ?? instance).activities.some(hasCheckpoint)) return true;
-    }
-  }
-  return store.outbox.messages((from) => first <= from && from <= last).some(isExtended);
-}
-
 export interface LevelPrerequisite extends MovePrerequisite<Stored<SystemCommand>> {
   readonly level: number;
 }
 
-/** Returns an empty command that a group rejects if its feature level is too low for the shards. */
-export function prerequisiteOf(
-  store: InstanceStore,
-  shards: Shards,
-): LevelPrerequisite | undefined {
-  if (supports(store.semanticsLevel, 'safeCalls'))
-    return prerequisite(capabilities.safeCalls, { kind: 'removeFinished', addresses: [] });
-  const { first, last } = shards;
-  const usesInbox = ({ isParked, atMs, isWakeUp }: Message) =>
-    isWakeUp ?? (isParked && atMs !== undefined);
-  const messages = store.outbox.messages((from) => first <= from && from <= last);
-  if (messages.some((it) => it.isDeadLetter ?? it.isKept ?? it.isDeclined ?? it.original))
-    return prerequisite(capabilities.keptMessages, { kind: 'keepsMessages' });
-  if (store.feeds !== undefined) return prerequisite(capabilities.feeds, { kind: 'keepsMessages' });
-  if (messages.some(usesInbox)) return prerequisite(capabilities.inboxes, { kind: 'catchUp' });
-  if (!hasNewerData(store, shards)) return undefined;
-  return prerequisite(capabilities.packedIds, { kind: 'expireIds', keptMs: 0, count: 0 });
-}
-
-function prerequisite(level: number, command: SystemCommand): LevelPrerequisite {
-  const texts = [`${command.kind}: ${earlierReleaseReason}`, `{"duty":"${command.kind}"`];
-  const isUnmet = (error: unknown) => texts.some((text) => String(error).includes(text));
-  return { level, command: toStored(command), isUnmet };
+/**
+ * Returns an empty command that a group rejects while its log is at the floor, unless this log is
+ * at the floor too. A source sends it once its shards are frozen, when their data is final.
+ */
+export function prerequisiteOf(store: InstanceStore): LevelPrerequisite | undefined {
+  if (!supports(store.semanticsLevel, 'safeCalls')) return undefined;
+  return {
+    level: capabilities.safeCalls,
+    command: toStored({ kind: 'removeFinished', addresses: [] }),
+    isUnmet: (error) => String(error).includes('{"duty":"removeFinished"'),
+  };
 }
 
 /** Returns the highest shard `n` such that the shards from `first` to `n` fit into `bytesMax`. */

@@ -139,7 +139,7 @@ export interface SendResult extends ReleaseTag {
   readonly created?: true;
   /** Set if a command with this id was applied before. */
   readonly duplicate?: true;
-  /** Tells the client that the cluster accepts such commands in a batch. */
+  /** Tells a client of release 0.8.0 that the cluster accepts such commands in a batch. */
   readonly isBatchable?: true;
 }
 
@@ -151,11 +151,6 @@ export const noCodeReason =
   'the machines of the leader do not fit the instances, as `raftchart status` explains; ' +
   'try again later';
 
-/** The error text that tells a user why the cluster has not reached feature level 4. */
-export const level4MissingReason =
-  'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +
-  'newer; start the servers that are down, and upgrade those with an earlier release';
-
 /** The error text for a `start` that is not valid, as `false` is below feature level 7. */
 export const invalidStartReason = 'start must be an object';
 
@@ -164,11 +159,6 @@ export const level7MissingPattern = /^.{1,40} needs feature level 7 \(.*; try ag
 export function level7MissingMessage(feature: string): string {
   const remedy = 'start all servers with raftchart 0.6 or newer, and finalize a held upgrade';
   return `${feature} needs feature level 7 (${remedy}); try again later`;
-}
-
-export function level9MissingMessage(feature: string): string {
-  const remedy = 'start all servers with raftchart 0.8 or newer, and finalize a held upgrade';
-  return `${feature} needs feature level 9 (${remedy}); try again later`;
 }
 
 export function instanceEndedMessage(address: string): string {

@@ -5,7 +5,7 @@
  */
 
 import { placeInHeap } from '../../../../actors/basics/binaryHeap.js';
-import { supports } from '../../../../actors/capabilities.js';
+import { floorLevel, supports } from '../../../../actors/capabilities.js';
 import type { DropReason } from '../../../../actors/failedActors.js';
 import { pushAll } from '../../../../machines/basics/arrays.js';
 import { limits } from '../limits.js';
@@ -410,6 +410,11 @@ export class InstanceStore {
       sharedLabelOf: (instance) => this.index.sharedLabelOf(instance),
       isFrozen: () => this.#table.hasReaders,
     }));
+  }
+
+  /** Whether the entries are those of a release that this one only replays. */
+  get isBelowFloor(): boolean {
+    return this.semanticsLevel < floorLevel;
   }
 
   /** Whether the log may use the commands and fields of feature level 4. */

@@ -191,13 +191,6 @@ export class StoredCharts implements Catalog {
     return id === set.id && (fieldsId === undefined || fieldsId === set.fieldsId);
   }
 
-  /** Whether any of the charts invokes other instances. */
-  get hasLinks(): boolean {
-    const has = ({ links, actors }: ChartSkeleton): boolean =>
-      links !== undefined || Object.values(actors).some((it) => typeof it === 'object' && has(it));
-    return [...this.machines.values(), ...this.packed.earlier].some((it) => has(it.skeleton));
-  }
-
   /** Returns the first charts of a group. `isInUse` says that its instances already follow them. */
   static first(active: ChartSet, isInUse: boolean): StoredCharts {
     const defaults = active.charts.map(

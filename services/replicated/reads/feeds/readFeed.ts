@@ -25,7 +25,6 @@ import { type PackedState, parseState } from '../../model/packing/packedState.js
 import { Rejection } from '../../model/rejection.js';
 import type { Feed, Tombstone } from '../../model/state/feeds.js';
 import { conditionOf, parseAddress } from '../../model/state/instance.js';
-import { level9MissingMessage } from '../../model/state/instanceCommand.js';
 import type { IndexEntry } from '../../model/state/versionIndex.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { allShards, listLimitMax } from '../listing/scanInstances.js';
@@ -125,13 +124,11 @@ export class FeedReads {
   }
 
   #assertFeedIsComing(machine: string): void {
-    const { store, releases } = this.#views;
+    const { releases } = this.#views;
     if (!releases.newest.feeds?.some(([name]) => name === machine)) {
       const remedy = 'add it to the option `feeds` of `replicate` on all servers';
       throw new Rejection('invalid', `${machine} has no feed of changes; ${remedy}`);
     }
-    if (!supports(store.semanticsLevel, 'feeds'))
-      throw new Rejection('unsupported', level9MissingMessage('a feed of changes'));
   }
 
   #changeOf(feed: Feed, entry: IndexEntry): WireChange | undefined {

@@ -96,7 +96,7 @@ export interface RepairReply extends Backlog {
   readonly outcome: 'done' | 'skipped' | 'rejected';
   readonly reason?: string;
   readonly value?: InstanceSummary['value'];
-  /** How many messages a `redeliver`, or a `resume` below feature level 8, has left to the next. */
+  /** How many messages a `redeliver` has left to the next. */
   readonly remaining?: number;
   /** The value with which the next `redeliver` continues. */
   readonly until?: number;

@@ -29,7 +29,7 @@ export interface ScanQuery extends ScanFilter {
   readonly after?: string | undefined;
   readonly limit?: number | undefined;
   readonly condition?: InstanceCondition | undefined;
-  /** Lists summaries instead of states. Earlier releases ignore this field and `condition`. */
+  /** Lists summaries instead of states. */
   readonly isSummary?: boolean;
   /** With `isSummary`, lists only the receivers of dead letters, whether or not they exist. */
   readonly deadLetters?: true | undefined;
@@ -57,9 +57,9 @@ export interface ScanResult extends ReleaseTag {
   readonly shards: readonly number[];
   readonly instances: readonly ScannedInstance[];
   readonly counts: readonly StateCount[];
-  /** Confirms the filter `context`, which earlier releases ignore. */
+  /** Confirms the filter `context`. A client of release 0.8.0 checks it. */
   readonly hasContextFilter?: true;
-  /** Confirms `sort`, `ranges` and an array as `state`, which earlier releases do not know. */
+  /** Confirms `sort`, `ranges` and an array as `state`. A client of release 0.8.0 checks it. */
   readonly isExtended?: true;
   /** With `sort`, the position of each of `instances`; see `sortKeys.ts`. */
   readonly positions?: readonly string[];
@@ -96,7 +96,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     .buckets()
     .filter((bucket) => machine === undefined || bucket.machine === machine);
   const isMigrating =
-    (store.upgradedFrom > 0 || !store.logsResults) &&
+    (store.upgradedFrom > 0 || !source.code.showsStoredStates) &&
     buckets.some((it) => it.release < store.machinesVersion);
   const matchingBuckets = buckets.filter((it) => scan.match(it.label, it.condition) !== undefined);
   const result = {
@@ -233,7 +233,7 @@ class Scan {
     const { machine, prefix = '', after = '', limit = listLimitMax, scan, context } = this.#query;
     const addressPrefix = machine === undefined ? '' : `${machine}/${prefix}`;
     let [workSpent, length, last] = [0, 0, after];
-    const isStored = this.#query.isStored === true && source.store.logsResults;
+    const isStored = this.#query.isStored === true && source.code.showsStoredStates;
     const endMs = source.nowMs() + migrationSliceMs;
     const { sort } = this.#query;
     const plan = sort && planSort(source.store, this.#query, buckets);

@@ -56,12 +56,6 @@ export function versionOfSender({ release, isUnversioned }: SenderVersion): numb
   return isUnversioned === true || !Number.isInteger(release) ? unknownVersion : release!;
 }
 
-/** Returns why a log below feature level 7 cannot switch to this version, if it cannot. */
-export function payloadLevelProblem({ payloads }: Migrations): string | undefined {
-  if (payloads === undefined || payloads.size === 0) return undefined;
-  return '`migratePayloads` needs feature level 7: first upgrade raftchart on every server';
-}
-
 /** Validates the option `version` of a client that lacks the machines' code. */
 export function assertClientVersion(version: number | undefined): void {
   if (version === undefined || (Number.isSafeInteger(version) && version >= 1)) return;

@@ -514,13 +514,6 @@ describe('a deploy', () => {
     );
     expect(deployment.leader.versions?.blockedBy).toMatch('another kind of logic');
   });
-
-  it('is refused if it starts a child while the group is at an earlier level', async () => {
-    const { run, deployment, parentWith, child } = await start(null as never, 6);
-    await run('p go');
-    await deployment.deploy(atLevel(6, replicate({ parent: parentWith({}), child })));
-    expect(deployment.leader.versions?.blockedBy).toMatch('needs feature level 7');
-  });
 });
 
 it('a message with `create: false` returns unless its receiver exists', async () => {
@@ -531,7 +524,7 @@ it('a message with `create: false` returns unless its receiver exists', async ()
   expect([await seen(), (await show('c')).value]).toEqual([['missing'], 'closed']);
 });
 
-it('a group at an earlier level sends no such messages', async () => {
+it('a log of level 6 rejects the steps that send such messages', async () => {
   const { run } = await start({}, 6);
   for (const step of ['p go', 'p ping'])
     await expect(run(step)).rejects.toMatchObject({

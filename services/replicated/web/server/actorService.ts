@@ -9,12 +9,7 @@ import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import type { WebRequest } from '../../../platform/operations/http/httpExchange.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
-import {
-  isUnsupported,
-  levelProblemOf,
-  rejectionTextOf,
-  sendRequest,
-} from '../../client/sendRequest.js';
+import { sendRequest } from '../../client/sendRequest.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { withBarePaths, withBufferPaths, withoutBuffers } from '../../model/packing/tagPaths.js';
@@ -25,7 +20,6 @@ import {
   type EventOutcome,
   forbidsCreation,
   type InstanceQuery,
-  level4MissingReason,
   type Rejected,
   type ReleaseTag,
   type SendCommand,
@@ -176,7 +170,7 @@ export class ActorService {
     // Without a timeout, the call could wait in a queue for longer than the page waits.
     const options = { signal, timeoutMs: request.timeoutMs ?? defaultTimeoutMs };
     const result = await this.#executeChecked(command, instance, options).catch((error: unknown) =>
-      rethrowForClient(error, command, access),
+      rethrowForClient(error, access),
     );
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const snapshot = request.omitsState ? undefined : instance.resolve(result.snapshot, result);
@@ -224,23 +218,14 @@ export class ActorService {
    */
   async #executeChecked(
     command: SendCommand,
-    { access, find }: InstanceHandle,
+    { access }: InstanceHandle,
     options: CallOptions,
   ): Promise<CheckedResult> {
     const { start } = command;
     if (typeof start === 'object' || forbidsCreation(start)) return this.#execute(command, options);
     const deadline = new Deadline(this.#clock, options);
     const existingOnly: SendCommand = { ...command, start: start ? 'strictExisting' : false };
-    const result = await this.#execute(existingOnly, options).catch(
-      async (error: unknown): Promise<SendResult> => {
-        // Below feature level 7, a command cannot forbid the creation, so a read takes its place.
-        if (start !== undefined || rejectionTextOf(error, 'noCreateOption') === undefined)
-          throw error;
-        if ((await find()) !== undefined) return this.#execute(command, deadline.nextOptions());
-        const outcomes = command.events.map(() => ({ error: '', reason: 'missing' }) as const);
-        return { index: 0, version: 0, at: this.nowMs(), outcomes };
-      },
-    );
+    const result = await this.#execute(existingOnly, options);
     if (!result.outcomes.some(hasReason('missing'))) return result;
     if (await this.#mayCreate(access)) return this.#execute(command, deadline.nextOptions());
     const error = `${idOf(command)}: ${creationRemedy}`;
@@ -284,18 +269,7 @@ export class ActorService {
 }
 
 /** Rethrows the error of a whole command in the form that a client may see. */
-async function rethrowForClient(
-  error: unknown,
-  command: SendCommand,
-  access: InstanceAccess,
-): Promise<never> {
-  const problem = levelProblemOf(error, command);
-  if (problem !== undefined) throw new RejectedRequest('RAFT_VERSION', problem);
-  if (isUnsupported(error))
-    throw new RejectedRequest(
-      'RAFT_VERSION',
-      `sending needs feature level 4: ${level4MissingReason}`,
-    );
+async function rethrowForClient(error: unknown, access: InstanceAccess): Promise<never> {
   if (
     !(error instanceof RaftError) ||
     error.reason === undefined ||

@@ -12,7 +12,6 @@
  * test cluster skip idle time.
  */
 import type { LeaderContext } from '../../../../../actors/applying/leaderContext.js';
-import { supports } from '../../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../../actors/time/retry.js';
 import type { InstanceStore } from '../instanceStore.js';
@@ -57,9 +56,8 @@ export class IdExpiry {
   /** Call it whenever the state may have changed. It polls only while the group has ids. */
   reconcile(): void {
     if (this.#isBusy || this.#isStopped) return;
-    const { receipts, semanticsLevel } = this.#options.getStore();
-    if (!supports(semanticsLevel, 'packedIds') || (receipts.count === 0 && !receipts.isFull))
-      return;
+    const { receipts } = this.#options.getStore();
+    if (receipts.count === 0 && !receipts.isFull) return;
     this.#isBusy = true;
     this.#cancelPoll?.();
     const { clock } = this.#options.leaderContext;

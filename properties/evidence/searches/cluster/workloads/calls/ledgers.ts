@@ -96,7 +96,6 @@ const machines = replicate(
     create: { ledger: true },
     effects: 'leader',
     finalKeptMs: { ledger: finalKeptMs },
-    compareEveryMs: 200,
   },
 );
 

@@ -11,7 +11,7 @@ import { recipes } from '../../../../../../services/replicated/testSupport/allRe
 import { check, isRejected } from '../../../../../../testSupport/runs/programChecks.js';
 import { faultPhaseMs, isIncreasing, until, type Workload, type World } from '../../world.js';
 
-const machines = replicate(recipes, { compareEveryMs: 200 });
+const machines = replicate(recipes);
 
 /** The leases are so short that a fault of the cluster ends some of them. */
 const leaseOptionsOf = ({ cluster, below }: World) => ({

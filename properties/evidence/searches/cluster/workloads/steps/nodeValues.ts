@@ -321,7 +321,7 @@ async function readTimes({ connection }: World): Promise<void> {
 
 export function valueWorkload(dice: Dice): Workload {
   // These options matter at feature level 5, where every server runs the steps.
-  const options = { traps: dice.oneIn(2), compareEveryMs: dice.pick([50, 10_000]) };
+  const options = { traps: dice.oneIn(2) };
   return {
     code: () => replicate(charts, { effects: 'leader', ...options }),
     programs: {
