@@ -35,7 +35,8 @@ import type {
 import type { Shards } from '../platform/sharding/shardable/shardRanges.js';
 import type { ServerWorker } from './leader/activities/serverWorker.js';
 import { WorkerFeed } from './leader/activities/workerFeed.js';
-import { Deployment, type DeploymentHost, hasCodeFor } from './leader/deploys/deployment.js';
+import { hasCodeFor } from './leader/deploys/activations.js';
+import { Deployment, type DeploymentHost } from './leader/deploys/deployment.js';
 import { serverStatus } from './leader/deploys/describeVersions.js';
 import { VersionUse } from './leader/deploys/versionUse.js';
 import { Diagnostics } from './leader/diagnostics.js';

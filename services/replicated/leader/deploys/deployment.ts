@@ -1,139 +1,88 @@
 /**
  * Deploys: what a server does while its machines differ from the charts in the log.
+ * `deployMachine.ts` has the rules, and this class gathers their facts and acts on them.
  *
- * Any code may follow. Such a server checks whether the instances fit its machines (`fitCheck.ts`),
- * and is not ready unless they do, which halts a rolling restart. If it is elected, it holds the
- * entries that need steps, asks the members for their code, and takes the first case that applies:
- *
- * 1. A majority has its code, and the instances fit: it activates its own charts.
- * 2. A member has the active code: it hands its leadership over.
- * 3. The instances have fitted on some member, and the switch is reversible or has a majority: it
- *    activates its own charts. An instance that has stopped fitting fails.
- * 4. Otherwise it refuses the steps, which have no effect, until one of these cases applies.
+ * Any code may follow. Such a server checks whether the instances fit its machines
+ * (`deployCheck.ts`), and is not ready unless they do, which halts a rolling restart.
  *
  * A version with `before` needs none of this, since its servers have the active code too. The same
  * loop polls the members. With `autoUpgrade`, it runs the same check once all have the new version,
  * and proposes the switch. Otherwise a client does both (`requestUpgrade.ts`).
  *
- * An edit of actions alone is no deploy. The leader only records their labels, with which the next
- * deploy compares its own (`actionLabels.ts`). It records the context fields in the same way when
- * the group reaches feature level 10. From then on, an edit of those fields is a deploy.
- *
  * A rollback is another deploy. Only a version cannot fall, because `migrate` has no inverse.
  */
 
+import { initialTransition, type SnapshotFrom, transition } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { LogAhead } from '../../../../actors/applying/logAhead.js';
 import { rankSuccessors } from '../../../../actors/membership/successors.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
-import type {
-  ServerVersions,
-  VersionStatus,
-  VersionsByServer,
-} from '../../../../actors/versionStatus.js';
-import type { Upgrader } from '../../log/applying/upgrader.js';
-import type { Instance } from '../../model/state/instance.js';
-import type { InstanceStore } from '../../model/state/instanceStore.js';
-import { type GroupMemory, reserveFraction } from '../../model/state/memoryBudget.js';
-import {
-  type Activation,
-  baseLayoutOf,
-  type ChartSet,
-  deployIdOf,
-  recordedAt,
-  type StoredCharts,
-} from '../../model/state/storedCharts.js';
+import type { ServerVersions, VersionStatus } from '../../../../actors/versionStatus.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
+import { reserveFraction } from '../../model/state/memoryBudget.js';
+import { type Activation, type ChartSet, deployIdOf } from '../../model/state/storedCharts.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
 import { BackgroundCheck, type Obstacle } from '../../step/adapting/fitCheck.js';
-import { oncePerShape } from '../../step/adapting/fittingShapes.js';
-import { addGrowth, describeShortage, roomFor } from '../../step/adapting/migrationGrowth.js';
-import { chartSetOf } from '../../step/adapting/skeleton.js';
-import type { MachineRelease, Releases } from '../../step/machineVersions.js';
+import { describeShortage, roomFor } from '../../step/adapting/migrationGrowth.js';
+import type { MachineRelease } from '../../step/machineVersions.js';
+import { activationOf, hasCodeFor, ownChartsFor, Relabeller } from './activations.js';
+import { DeployCheck, type DeployCheckHost } from './deployCheck.js';
+import { type DeployEvent, type DeployFacts, deployMachine } from './deployMachine.js';
 import { leaderStatus } from './describeVersions.js';
+import { MemberPoll, pollMs, type Survey } from './memberPoll.js';
 
-export interface DeploymentHost {
+export interface DeploymentHost extends DeployCheckHost {
   readonly log: Pick<
     LogAhead<unknown>,
     'clock' | 'term' | 'commitIndex' | 'pollVersions' | 'whenAwake' | 'handOver'
   >;
-  readonly releases: Releases;
-  readonly tryInstance: Upgrader['tryInstance'];
   /** The charts that the instances follow if the log records none. Default: the server's own. */
   readonly assumedCharts?: ChartSet | undefined;
-  getStore(): InstanceStore;
-  getMemory(): GroupMemory | undefined;
   /** Whether the server is applying the entries that it had at its start. */
   isReplaying(): boolean;
   onUnfit(reason: string): void;
 }
 
-/** A leader's efforts in one term to find a server that can run the machines. */
-interface Search {
-  readonly term: number;
-  sinceMs: number;
-  servers: VersionsByServer | undefined;
-  /** When to poll the members again, in monotonic ms. Infinity during a poll. */
-  nextPollMs: number;
-  handOverCount: number;
-}
-
-const pollMs = 250;
 /** A server with more committed entries to apply is still catching up. */
 const lagMax = 1_024;
 /** How long a leader holds entries while it tries to hand over or to reach its members, in ms. */
 const holdMsMax = 4_000;
 
-/** Whether the code in `releases` has the charts that are active in `store`. */
-export function hasCodeFor(
-  { charts, machinesVersion }: InstanceStore,
-  releases: Releases,
-): boolean {
-  const code = releases.codeFor(machinesVersion);
-  const isSameVersion = machinesVersion === 0 || machinesVersion === code.version;
-  return isSameVersion && charts?.isActive(chartSetOf(code)) === true;
-}
-
-/**
- * Throws if a deploy edits an active chart that has no labels of actions, since it could not tell
- * which actions and timers are new. A leader with the active code records the labels.
- */
-function assertLabelled(instance: Instance, charts: StoredCharts, target: ChartSet): void {
-  const chart = charts.hasActiveLayout(instance) ? charts.chartOf(instance) : undefined;
-  if (chart === undefined || chart.actions !== undefined) return;
-  const next = target.charts.find(({ name }) => name === chart.name);
-  if (next === undefined) return;
-  if (target.version === charts.version && baseLayoutOf(next.layout) === baseLayoutOf(chart.layout))
-    return;
-  const remedy = 'start the servers once with unchanged machines, and then deploy';
-  throw new Error(`an earlier release of raftchart has stored its chart; ${remedy}`);
-}
-
 export class Deployment {
   readonly #host: DeploymentHost;
   readonly #startedMs: number;
-  #check: { readonly id: string; readonly fit: BackgroundCheck } | undefined;
-  /** Why the instances do not fit, as of the latest pass of the check. */
-  #obstacle: string | undefined;
-  /** How many instances did not fit in that pass. */
-  #unfitCount = 0;
-  #hasWarned = false;
+  readonly #check: DeployCheck;
+  readonly #poll: MemberPoll;
+  readonly #relabeller: Relabeller;
+  #state: SnapshotFrom<typeof deployMachine> = initialTransition(deployMachine)[0];
   /** The index of the latest entry that the server has come to; 0 before the first. */
   #index = 0;
-  /** Whether a deploy has replaced this server's charts while it ran. It then stays ready. */
-  #isSuperseded = false;
-  #isCheckScheduled = false;
-  #search: Search | undefined;
-  /** The stored charts that have been found to have this server's details, and at which level. */
-  #labelled: Pick<InstanceStore, 'charts' | 'semanticsLevel'> | undefined;
   #leader: LeaderContext<SystemCommand> | undefined;
-  /** Whether this server leads, and has a version with `before`. */
-  #isStaging = false;
-  #cancelTimer: Cancel | undefined;
+  #checkTimer: Cancel | undefined;
+  #planTimer: Cancel | undefined;
 
   constructor(host: DeploymentHost) {
     this.#host = host;
     this.#startedMs = host.log.clock.wallMs();
+    this.#check = new DeployCheck(
+      host,
+      () => this.#code,
+      () => this.#reportIfBlocked(),
+    );
+    this.#poll = new MemberPoll(host.log, () => this.#upgradeIfDue());
+    this.#relabeller = new Relabeller(host.releases);
   }
+
+  #send(event: DeployEvent): void {
+    const [state, actions] = transition(deployMachine, this.#state, event);
+    this.#state = state;
+    for (const { type } of actions) {
+      if (type === 'warn') this.#host.onUnfit(this.#blockedBy!);
+      else this.#handOver();
+    }
+  }
+
+  // ---- status
 
   /** Whether the log needs other machines than this server has. */
   get lacksCode(): boolean {
@@ -145,7 +94,7 @@ export class Deployment {
 
   /** The instances that do not fit, once the check has covered the current state. */
   get unfit(): readonly Obstacle[] | undefined {
-    const fit = this.#check?.fit;
+    const fit = this.#check.current?.fit;
     return fit?.isCurrent === true ? [...fit.unfit.values()] : undefined;
   }
 
@@ -153,7 +102,7 @@ export class Deployment {
   get role(): Pick<ServerVersions, 'startedAtMs' | 'isLeading' | 'isSuperseded'> {
     return {
       startedAtMs: this.#startedMs,
-      ...(this.#leader !== undefined && { isLeading: true }),
+      ...(this.#state.value.role !== 'following' && { isLeading: true }),
       ...(this.#isSuperseded && { isSuperseded: true }),
     };
   }
@@ -161,7 +110,7 @@ export class Deployment {
   /** Why this server cannot take over, if that is known. */
   get #blockedBy(): string | undefined {
     if (!this.lacksCode) return undefined;
-    if (!this.#isOutdated) return this.#obstacle;
+    if (!this.#isOutdated) return this.#check.obstacle;
     const [active, own] = [this.#host.getStore().machinesVersion, this.#code.version];
     const remedy = `deploy version ${active}, or give these machines a higher version`;
     return `the log is at version ${active} of the machines, and this server has ${own}: ${remedy}`;
@@ -169,10 +118,10 @@ export class Deployment {
 
   /** Returns the status of the whole group, if this server polls it for a version with `before`. */
   groupStatus(own: ServerVersions): VersionStatus | undefined {
-    const { term, servers } = this.#search ?? {};
+    const { term, servers } = this.#poll.survey ?? {};
     if (!this.#isStaging || !servers || term !== this.#leader?.term || own.active === 0)
       return undefined;
-    const blockedBy = this.#isUpgradeDue ? this.#obstacle : undefined;
+    const blockedBy = this.#isUpgradeDue ? this.#check.obstacle : undefined;
     return leaderStatus(own, servers, this.#host.releases.newest.autoUpgrade === true, blockedBy);
   }
 
@@ -186,126 +135,25 @@ export class Deployment {
     const own = {
       ...noting(blockedBy ?? 'this server has other charts'),
       ...(blockedBy && { blockedBy }),
-      ...(this.#check?.fit.hasPassed && { fittedCharts: this.#check.id }),
+      ...(this.#check.current?.fit.hasPassed && { fittedCharts: this.#check.current.id }),
     };
-    if (this.#isSuperseded || (blockedBy === undefined && this.#check?.fit.hasResult)) return own;
+    if (this.#isSuperseded || (blockedBy === undefined && this.#check.current?.fit.hasResult))
+      return own;
     // Probes need no token, and only the obstacle quotes keys and errors.
-    const isPrivate = blockedBy === this.#obstacle && this.#unfitCount > 0;
-    const reason = isPrivate ? `${this.#unfitCount} cannot continue; its log says why` : blockedBy;
+    const isPrivate = blockedBy === this.#check.obstacle && this.#check.unfitCount > 0;
+    const reason = isPrivate
+      ? `${this.#check.unfitCount} cannot continue; its log says why`
+      : blockedBy;
     const problem = blockedBy && `cannot run the instances: ${reason}`;
     return { ...own, notReady: problem ?? 'is checking the instances against its machines' };
   }
 
-  /** Call it before each entry, and with 0 after a restore. */
-  onEntry(index: number): void {
-    this.#index = index;
+  get #isStaging(): boolean {
+    return this.#state.value.role === 'staging';
   }
 
-  /** Call it before the store is replaced. */
-  releaseStore(): void {
-    this.#check = undefined;
-  }
-
-  /** Call it before other charts become active, with the log time of that entry. */
-  beforeActivation({ relabels }: Pick<Activation, 'relabels'>, logTimeMs: number): void {
-    if (relabels) {
-      // Whether the instances fit depends on the labels.
-      this.#check = undefined;
-      return;
-    }
-    const hasCode = hasCodeFor(this.#host.getStore(), this.#host.releases);
-    this.#isSuperseded ||= hasCode && logTimeMs >= this.#startedMs;
-  }
-
-  /** Call it whenever the state may have changed. */
-  reconcile(): void {
-    if (!this.lacksCode) {
-      if (!this.#isUpgradeDue) this.#check = this.#obstacle = undefined;
-      if (!this.#isStaging) this.#search = undefined;
-      this.#hasWarned = false;
-      if (this.#leader !== undefined && this.#relabelling()) this.#planAfter(0);
-      return;
-    }
-    // That the instances of an old snapshot fit says nothing about those at the time of the deploy.
-    const fit = this.#check?.fit;
-    if (fit !== undefined && this.#host.isReplaying())
-      fit.passedVersionMin = fit.host.store.version;
-    if (!this.#isSuperseded) this.#checkSoon();
-    if (this.#leader !== undefined) this.#planAfter(0);
-  }
-
-  /** Runs the leader's loop, until the returned function is called. */
-  lead(leader: LeaderContext<SystemCommand>): () => void {
-    this.#leader = leader;
-    this.#isStaging = this.#host.releases.all().length > 1;
-    this.reconcile();
-    if (this.#isStaging) this.#planAfter(0);
-    return () => {
-      this.#cancelTimer?.();
-      this.#leader = this.#cancelTimer = undefined;
-      this.#isStaging = false;
-    };
-  }
-
-  /** On the leader: returns the charts to activate before the next entry, or `wait` to hold it. */
-  plan(): Activation | 'wait' | undefined {
-    const { log, releases, assumedCharts } = this.#host;
-    const store = this.#host.getStore();
-    if (hasCodeFor(store, releases)) return this.#relabelling();
-    const set = recordedAt(
-      store.semanticsLevel,
-      chartSetOf(releases.codeFor(store.machinesVersion)),
-    );
-    if (store.machinesVersion === 0)
-      return this.#activationOf(set, store.servesAnyShard ? set.version : 0);
-    if (store.charts === undefined)
-      return this.#activationOf(assumedCharts ?? set, store.machinesVersion);
-    const search = this.#pollMembers();
-    const fit = this.#fitCheck();
-    fit?.update(true);
-    if (search.servers === undefined) return 'wait';
-    const members = [...search.servers];
-    const isMajority = (test: (versions: ServerVersions) => boolean | undefined): boolean =>
-      2 * members.filter(([, versions]) => versions && test(versions)).length > members.length;
-    const id = deployIdOf(set, store.charts);
-    const hasMajority = isMajority(({ chartSets }) => chartSets?.includes(id));
-    const activation = this.#activationOf(set, set.version);
-    const fits = fit?.fits === true;
-    if (hasMajority && fits) return fit.isCurrent ? activation : 'wait';
-    const holders = rankSuccessors(
-      search.servers,
-      (it) => it !== undefined && this.#hasActiveCode(it),
-    ).able;
-    const holder = holders[search.handOverCount % holders.length];
-    if (holder !== undefined && log.handOver(holder)) search.handOverCount++;
-    const isInformed = isMajority(() => true);
-    const isHolding = log.clock.monotonicMs() < search.sinceMs + holdMsMax;
-    if (isHolding && (holder !== undefined || !isInformed)) return 'wait';
-    if (fit === undefined || !isInformed) return undefined;
-    if (!fit.hasResult) return 'wait';
-    // No member may have the active code, so a migration that has fitted before gets the reserve.
-    const room = roomFor(store, this.#host.getMemory(), reserveFraction);
-    if (describeShortage(fit.totalGrowth, room) !== undefined) return undefined;
-    const isSafe = (hasMajority || set.version === store.machinesVersion) && (fits || !holder);
-    const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === id);
-    if (fits && !hasPassed) return 'wait';
-    return hasPassed && isSafe ? activation : undefined;
-  }
-
-  /** Returns the activation that records the labels of this server's actions, if one is needed. */
-  #relabelling(): Activation | undefined {
-    const { releases } = this.#host;
-    const store = this.#host.getStore();
-    const { charts, machinesVersion: release, semanticsLevel } = store;
-    const known = this.#labelled;
-    if (known?.semanticsLevel === semanticsLevel && known.charts === charts) return undefined;
-    if (store.isBelowFloor) return undefined;
-    if (release === 0 || !hasCodeFor(store, releases)) return undefined;
-    const set = charts!.relabelledBy(
-      recordedAt(semanticsLevel, chartSetOf(releases.codeFor(release))),
-    );
-    if (set === undefined) this.#labelled = { charts, semanticsLevel };
-    return set && { set, release, adapts: false, relabels: true };
+  get #isSuperseded(): boolean {
+    return this.#state.value.standing === 'superseded';
   }
 
   /** The machines to which this server would switch the log. */
@@ -319,7 +167,7 @@ export class Deployment {
   /** Whether `autoUpgrade` awaits only the check of the instances. */
   get #isUpgradeDue(): boolean {
     const { version, autoUpgrade } = this.#host.releases.newest;
-    const servers = this.#search?.servers;
+    const servers = this.#poll.survey?.servers;
     if (!this.#isStaging || !autoUpgrade || !servers || this.lacksCode) return false;
     const { machinesVersion, upgradedFrom } = this.#host.getStore();
     const isPending = machinesVersion > 0 && machinesVersion < version && upgradedFrom === 0;
@@ -331,6 +179,131 @@ export class Deployment {
     return !releases.isDevelopment && this.#code.version < this.#host.getStore().machinesVersion;
   }
 
+  // ---- on every server
+
+  /** Call it before each entry, and with 0 after a restore. */
+  onEntry(index: number): void {
+    this.#index = index;
+  }
+
+  /** Call it before the store is replaced. */
+  releaseStore(): void {
+    this.#check.current = undefined;
+  }
+
+  /** Call it before other charts become active, with the log time of that entry. */
+  beforeActivation({ relabels }: Pick<Activation, 'relabels'>, logTimeMs: number): void {
+    // Whether the instances fit depends on the labels.
+    if (relabels) this.#check.current = undefined;
+    else if (logTimeMs >= this.#startedMs && hasCodeFor(this.#host.getStore(), this.#host.releases))
+      this.#send({ type: 'replaced' });
+  }
+
+  /** Call it whenever the state may have changed. */
+  reconcile(): void {
+    if (!this.lacksCode) {
+      if (!this.#isUpgradeDue) this.#check.current = this.#check.obstacle = undefined;
+      if (!this.#isStaging) this.#poll.survey = undefined;
+      if (this.#state.value.standing === 'warned') this.#send({ type: 'activated' });
+      if (this.#leader !== undefined && this.#relabelling()) this.#planAfter(0);
+      return;
+    }
+    // That the instances of an old snapshot fit says nothing about those at the time of the deploy.
+    const fit = this.#check.current?.fit;
+    if (fit !== undefined && this.#host.isReplaying())
+      fit.passedVersionMin = fit.host.store.version;
+    if (!this.#isSuperseded) this.#checkSoon();
+    if (this.#leader !== undefined) this.#planAfter(0);
+  }
+
+  /** Starts the check once the server has caught up, since a replay passes through older charts. */
+  #checkSoon(): void {
+    const { log } = this.#host;
+    if (this.#check.current?.fit.host.store === this.#host.getStore())
+      return this.#fitCheck()?.update(false);
+    this.#checkTimer ??= log.clock.schedule(pollMs, () => {
+      this.#checkTimer = undefined;
+      // A later entry calls this method again.
+      if (!this.lacksCode || (this.#index > 0 && log.commitIndex() > this.#index + lagMax)) return;
+      this.#fitCheck()?.update(false);
+      this.#reportIfBlocked();
+    });
+  }
+
+  /** Returns the check of the instances, unless this server's version is too old for any. */
+  #fitCheck(): BackgroundCheck | undefined {
+    return this.#isOutdated ? undefined : this.#check.fitFor(this.lacksCode);
+  }
+
+  #reportIfBlocked(): void {
+    if (this.#blockedBy !== undefined) this.#send({ type: 'blocked' });
+  }
+
+  // ---- on the leader
+
+  /** Runs the leader's loop, until the returned function is called. */
+  lead(leader: LeaderContext<SystemCommand>): () => void {
+    this.#leader = leader;
+    this.#send({ type: 'elected', hasBefore: this.#host.releases.all().length > 1 });
+    this.reconcile();
+    if (this.#isStaging) this.#planAfter(0);
+    return () => {
+      this.#planTimer?.();
+      this.#leader = this.#planTimer = undefined;
+      this.#send({ type: 'deposed' });
+    };
+  }
+
+  /** Returns the charts to activate before the next entry, or `wait` to hold it. */
+  plan(): Activation | 'wait' | undefined {
+    const { releases, assumedCharts } = this.#host;
+    const store = this.#host.getStore();
+    if (hasCodeFor(store, releases)) return this.#relabelling();
+    const set = ownChartsFor(store, releases);
+    if (store.machinesVersion === 0)
+      return activationOf(store, set, store.servesAnyShard ? set.version : 0);
+    if (store.charts === undefined)
+      return activationOf(store, assumedCharts ?? set, store.machinesVersion);
+    const survey = this.#poll.refresh();
+    const fit = this.#fitCheck();
+    fit?.update(true);
+    this.#send({ type: 'decide', facts: this.#factsOf(set, survey, fit) });
+    const { decision } = this.#state.value;
+    if (decision === 'activating') return activationOf(store, set, set.version);
+    return decision === 'refusing' ? undefined : 'wait';
+  }
+
+  #factsOf(set: ChartSet, survey: Survey, fit: BackgroundCheck | undefined): DeployFacts {
+    const store = this.#host.getStore();
+    const id = deployIdOf(set, store.charts);
+    const members = [...(survey.servers?.values() ?? [])];
+    const isMajority = (test: (versions: ServerVersions) => boolean | undefined): boolean =>
+      2 * members.filter((versions) => versions && test(versions)).length > members.length;
+    // No member may have the active code, so a migration that has fitted before gets the reserve.
+    const room = roomFor(store, this.#host.getMemory(), reserveFraction);
+    return {
+      hasPolled: survey.servers !== undefined,
+      isInformed: isMajority(() => true),
+      hasMajority: isMajority(({ chartSets }) => chartSets?.includes(id)),
+      hasSuccessor: this.#successors().length > 0,
+      mayHold: this.#host.log.clock.monotonicMs() < survey.sinceMs + holdMsMax,
+      canCheck: fit !== undefined,
+      hasResult: fit?.hasResult === true,
+      fits: fit?.fits === true,
+      isCurrent: fit?.isCurrent === true,
+      hasFitted: fit?.hasPassed === true || members.some((it) => it?.fittedCharts === id),
+      lacksRoom: fit?.hasResult === true && describeShortage(fit.totalGrowth, room) !== undefined,
+      isReversible: set.version === store.machinesVersion,
+    };
+  }
+
+  /** Returns the members that have the active code, the best one first. */
+  #successors(): readonly ServerId[] {
+    const servers = this.#poll.survey?.servers;
+    if (servers === undefined) return [];
+    return rankSuccessors(servers, (it) => it !== undefined && this.#hasActiveCode(it)).able;
+  }
+
   #hasActiveCode({ chartSets, deployed }: ServerVersions): boolean {
     const { charts, machinesVersion } = this.#host.getStore();
     // Shards from a group of an earlier release can bring a version without its charts.
@@ -338,41 +311,23 @@ export class Deployment {
     return chartSets?.includes(charts!.deployId) === true;
   }
 
-  #activationOf(set: ChartSet, machinesVersion: number): Activation {
-    const { index, charts, failed } = this.#host.getStore();
-    const isEdited = (machine: string): boolean => {
-      const layout = set.charts.find(({ name }) => name === machine)?.layout;
-      return layout === undefined || (charts && layout !== charts.machines.get(machine)?.layout)!;
-    };
-    const adapts =
-      failed.size > 0 ||
-      index.buckets().some((bucket) => bucket.release !== set.version || isEdited(bucket.machine));
-    return { set, release: machinesVersion, adapts };
+  #handOver(): void {
+    const [survey, successors] = [this.#poll.survey!, this.#successors()];
+    const successor = successors[survey.handOverCount % successors.length];
+    if (successor !== undefined && this.#host.log.handOver(successor)) survey.handOverCount++;
   }
 
-  /** Starts the check once the server has caught up, since a replay passes through older charts. */
-  #checkSoon(): void {
-    const { log } = this.#host;
-    if (this.#check?.fit.host.store === this.#host.getStore())
-      return this.#fitCheck()?.update(false);
-    if (this.#isCheckScheduled) return;
-    this.#isCheckScheduled = true;
-    log.clock.schedule(pollMs, () => {
-      this.#isCheckScheduled = false;
-      // A later entry calls this method again.
-      if (!this.lacksCode || (this.#index > 0 && log.commitIndex() > this.#index + lagMax)) return;
-      this.#fitCheck()?.update(false);
-      this.#warn();
-    });
+  #relabelling(): Activation | undefined {
+    return this.#relabeller.activationFor(this.#host.getStore());
   }
 
   #planAfter(delayMs: number): void {
-    this.#cancelTimer ??= this.#host.log.clock.schedule(delayMs, () => {
-      this.#cancelTimer = undefined;
+    this.#planTimer ??= this.#host.log.clock.schedule(delayMs, () => {
+      this.#planTimer = undefined;
       if (!this.lacksCode && !this.#isStaging && !this.#relabelling()) return;
       // A leader with the active code holds no entries, so its time to hold them has not begun.
       if (!this.lacksCode && this.#isStaging)
-        this.#pollMembers().sinceMs = this.#host.log.clock.monotonicMs();
+        this.#poll.refresh().sinceMs = this.#host.log.clock.monotonicMs();
       const plan = this.lacksCode ? this.plan() : this.#relabelling();
       // This entry needs a seal, so that an idle group switches too.
       if (typeof plan === 'object') this.#leader?.propose({ kind: 'flush' });
@@ -386,67 +341,12 @@ export class Deployment {
     });
   }
 
-  #pollMembers(): Search {
-    const { log } = this.#host;
-    const [term, nowMs] = [log.term(), log.clock.monotonicMs()];
-    if (this.#search?.term !== term)
-      this.#search = { term, sinceMs: nowMs, servers: undefined, nextPollMs: 0, handOverCount: 0 };
-    const search = this.#search;
-    if (nowMs < search.nextPollMs) return search;
-    search.nextPollMs = Number.POSITIVE_INFINITY;
-    log.pollVersions((servers) => {
-      search.servers = servers;
-      search.nextPollMs = log.clock.monotonicMs() + pollMs;
-      // Only a fresh poll starts an upgrade, since a member may lose the code during the check.
-      const fit = this.#search === search && this.#isUpgradeDue ? this.#fitCheck() : undefined;
-      fit?.update(false);
-      if (fit?.fits !== true) return;
-      const [release, since] = [this.#code.version, fit.checkedVersion];
-      this.#leader?.propose({ kind: 'upgrade', release, since });
-    });
-    return search;
-  }
-
-  /** Returns the check of the instances, unless this server's version is too old for any. */
-  #fitCheck(): BackgroundCheck | undefined {
-    const { log, tryInstance } = this.#host;
-    const { isDevelopment } = this.#host.releases;
-    const [store, code, { lacksCode }] = [this.#host.getStore(), this.#code, this];
-    if (this.#isOutdated || store.isPlaceholder) return undefined;
-    if (lacksCode && store.charts === undefined) return undefined;
-    const id = deployIdOf(chartSetOf(code), store.charts);
-    if (this.#check?.id === id && this.#check.fit.host.store === store) return this.#check.fit;
-    const fit: BackgroundCheck = new BackgroundCheck({
-      clock: log.clock,
-      store,
-      tryInstance: oncePerShape(
-        store,
-        recordedAt(store.semanticsLevel, chartSetOf(code)),
-        // An instance that the active charts could not adapt either is no reason to keep those.
-        (it) => {
-          if (lacksCode && it.failure?.refusedBy !== undefined) return false;
-          if (lacksCode && !isDevelopment) assertLabelled(it, store.charts!, chartSetOf(code));
-          return tryInstance(it, code);
-        },
-        (growth) => growth && (fit.growth = addGrowth(fit.growth, growth)),
-      ),
-      shortageOf: (growth) => describeShortage(growth, roomFor(store, this.#host.getMemory())),
-      isNeeded: () =>
-        this.#check?.fit === fit && this.#host.getStore() === store && this.#code === code,
-      onPassEnded: () => {
-        this.#obstacle = fit.refusalOf(code.version)?.replaceAll('\n', ' ');
-        this.#unfitCount = Object.values(fit.findings().unfit).reduce((sum, n) => sum + n, 0);
-        this.#warn();
-      },
-    });
-    this.#check = { id, fit };
-    return fit;
-  }
-
-  #warn(): void {
-    const blockedBy = this.#blockedBy;
-    if (blockedBy === undefined || this.#hasWarned || this.#isSuperseded) return;
-    this.#hasWarned = true;
-    this.#host.onUnfit(blockedBy);
+  /** Only a fresh poll starts an upgrade, since a member may lose the code during the check. */
+  #upgradeIfDue(): void {
+    const fit = this.#isUpgradeDue ? this.#fitCheck() : undefined;
+    fit?.update(false);
+    if (fit?.fits !== true) return;
+    const [release, since] = [this.#code.version, fit.checkedVersion];
+    this.#leader?.propose({ kind: 'upgrade', release, since });
   }
 }
