@@ -236,7 +236,7 @@ describe('imports', () => {
     );
     const layerOf = (path: string) => {
       const match = /^services\/replicated\/(?:(\w+)\/)?/u.exec(path);
-      return match === null ? -1 : layers.indexOf(match[1] ?? '.');
+      return match === null ? -1 : layers.indexOf(match[1]?.replace('instanceParts', '.') ?? '.');
     };
     const violations = shipped
       .filter(({ path }) => path.startsWith('services/replicated/'))

@@ -58,7 +58,7 @@ describe('a log below the floor', () => {
       log.apply(adoptionOf(8));
       const before = log.index;
       log.apply(log.instances.elected(0)!);
-      return [before, log.index].map((index) => log.instances.stateReports.snapshotNeed!(index));
+      return [before, log.index].map((index) => log.instances.stateReports.snapshotNeed(index));
     });
     expect(needs).toEqual([
       ['due', undefined],

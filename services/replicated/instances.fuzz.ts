@@ -377,7 +377,11 @@ function checkReplay(
       isContradicted = differs.get(command.index) ?? isContradicted;
     check(!isContradicted || !isLive, 'a server goes on after a digest that differs');
     if (!isBounded && !server.store.isBounded && !isLive)
-      checkEqual('a snapshot in an unverified replay', server.instances.snapshotNeed(0), 'unsafe');
+      checkEqual(
+        'a snapshot in an unverified replay',
+        server.instances.stateReports.snapshotNeed(0),
+        'unsafe',
+      );
   };
   const error = thrownBy(() => {
     for (let round = 0; round < 500 && server.appliedIndex < log.commitIndex; round++) {

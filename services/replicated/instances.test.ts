@@ -346,7 +346,10 @@ describe('after a move', () => {
     target.instances.take(chunkOf(source), 1);
     source.instances.drop(allShards);
     expect([1, 2].map((after) => 'compacted' in changesOf(target, after))).toEqual([true, false]);
-    expect([source.state(), target.instances.versions(0).oldestNeeded]).toEqual([undefined, 1]);
+    expect([source.state(), target.instances.stateReports.versions(0).oldestNeeded]).toEqual([
+      undefined,
+      1,
+    ]);
   });
 
   it.each([
@@ -380,9 +383,9 @@ describe('a server', () => {
   it('of a new group needs no old code, and starts at the level of the members it knows', () => {
     const log = new Log(counter);
     readAhead(log);
-    expect(log.instances.versions(0).needsOldCode).toBeUndefined();
+    expect(log.instances.stateReports.versions(0).needsOldCode).toBeUndefined();
     log.apply(log.instances.elected(1)!);
-    expect(log.instances.loggedFeatureLevel()).toBe(newestSemantics);
+    expect(log.instances.stateReports.loggedFeatureLevel()).toBe(newestSemantics);
   });
 
   it('whose replay contradicts a digest stops before the first sealed entry', () => {
@@ -422,7 +425,7 @@ describe('a server', () => {
     log.send({ type: 'pay' }, 0, 'other');
     runs[0]!.done({ output: 'paid' });
     expect([log.commit().instances.drain(), runs.length]).toEqual([true, 1]);
-    expect(log.instances.versions(0).wantsToLead).toBe(false);
+    expect(log.instances.stateReports.versions(0).wantsToLead).toBe(false);
   });
 
   it('refuses a plain read of the progress of a deploy', () => {

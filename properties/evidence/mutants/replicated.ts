@@ -50,7 +50,11 @@ const peerMutants: readonly Mutant[] = [
     'watcher-misses-move',
     'A watcher that resumes after a move is not told that it has missed changes.',
     ['Watchers Stay Current'],
-    ['instances.ts', 'watchers.recent.addArrival({ ...arrival, version: store.version });', ''],
+    [
+      'instanceParts/shardHandler.ts',
+      'watchers.recent.addArrival({ ...arrival, version: store.version });',
+      '',
+    ],
   ),
   mutant(
     'outcome-never-proposed',
@@ -144,10 +148,10 @@ const clusterMutants: readonly Mutant[] = [
     'A follower gives the messages of its outbox other numbers than its leader.',
     ['Replicas Hold the Same Instances'],
     [
-      'instances.ts',
-      'this.#lastIndex); this.#reconcile();',
-      'this.#lastIndex); if (this.#log?.role() === "following")' +
-        ' this.#context.store.outbox.lastNumber++; this.#reconcile();',
+      'instanceParts/entryHandler.ts',
+      'this.#state.lastIndex); this.reconcile();',
+      'this.#state.lastIndex); if (this.#state.log?.role() === "following")' +
+        ' this.#state.context.store.outbox.lastNumber++; this.reconcile();',
     ],
   ),
   mutant(
@@ -494,7 +498,11 @@ const clusterMutants: readonly Mutant[] = [
     'drain-precedes-handover',
     'A leader that stops hands over only once its attempts have ended.',
     ['Restarts Hold Up No Work'],
-    ['instances.ts', 'drain(this.#mayPassAttempts ? worker : undefined)', 'drain(undefined)'],
+    [
+      'instanceParts/leadership.ts',
+      'drain(this.#mayPassAttempts ? worker : undefined)',
+      'drain(undefined)',
+    ],
   ),
   mutant(
     'transfer-aborts-attempts',

@@ -190,7 +190,7 @@ export class InstantGroup {
 
   readonly #pollVersions = (done: (versions: VersionsByServer) => void): void => {
     const versionsOf = ([id, { isSilent, instances, snapshotIndex }]: [string, Member]) =>
-      [id, isSilent ? undefined : instances.versions(snapshotIndex)] as const;
+      [id, isSilent ? undefined : instances.stateReports.versions(snapshotIndex)] as const;
     this.clock.schedule(2, () => done(new Map([...this.members].map(versionsOf))));
   };
 

@@ -215,7 +215,7 @@ class RollingDeploy {
       'the leader does not hand over to the active code',
     );
     for (const [id, server] of this.#servers) {
-      const { notReady } = members.get(id)!.instances.versions(0);
+      const { notReady } = members.get(id)!.instances.stateReports.versions(0);
       const isReady = this.#hasCode(server) || server.isSuperseded === true || this.#fits(server);
       checkEqual(`${what}: the readiness of ${id}`, notReady === undefined, isReady);
       checkEqual(`the digest of ${id}`, members.get(id)!.instances.digest(), instances.digest());
@@ -236,9 +236,9 @@ class RollingDeploy {
     checkEqual('the version that awaits adaptation', store.upgradedFrom, 0);
     if (!this.#hasBefore || !this.#leader.isNew) return;
     const needsBefore = [...members.values()].some(
-      (it) => it.isSilent || it.instances.snapshotNeed(it.snapshotIndex) === 'due',
+      (it) => it.isSilent || it.instances.stateReports.snapshotNeed(it.snapshotIndex) === 'due',
     );
-    const { canRemoveBefore } = instances.versions(
+    const { canRemoveBefore } = instances.stateReports.versions(
       members.get(this.#group.leaderId)!.snapshotIndex,
     );
     checkEqual(`${what}: canRemoveBefore`, canRemoveBefore, isNew && !needsBefore);

@@ -70,10 +70,10 @@ describe('entries that were in the log when the server started', () => {
     log.send(sell);
     log.apply({ duty: 'check', index: 1, digest: 'that of a machine as it was' });
     log.apply({ duty: 'check', index: 1, digest: lastDigest ?? log.instances.digest() });
-    expect(log.instances.snapshotNeed(0)).toBe('unsafe');
+    expect(log.instances.stateReports.snapshotNeed(0)).toBe('unsafe');
     if (isRefused) expect(endReplay).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
     else endReplay();
-    expect(log.instances.snapshotNeed(0)).toBe(isRefused ? 'unsafe' : undefined);
+    expect(log.instances.stateReports.snapshotNeed(0)).toBe(isRefused ? 'unsafe' : undefined);
   });
 });
 

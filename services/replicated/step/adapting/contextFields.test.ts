@@ -63,7 +63,8 @@ function start(machines: Replicated<any>, size = 1) {
   };
   const refusalOf = async (next: Replicated<any>) =>
     (await findUnfitInstances(next, actorAdmin(group.connection))).unfit[0]?.reason;
-  const blockedBy = (id = 's1') => group.members.get(id)!.instances.versions(0).blockedBy;
+  const blockedBy = (id = 's1') =>
+    group.members.get(id)!.instances.stateReports.versions(0).blockedBy;
   return { group, deploy, refusalOf, blockedBy };
 }
 
