@@ -44,8 +44,6 @@ export const replayedCapabilities = {
 
   /** Replicated actors: only the leader runs machines, and the log holds results and charts. */
   loggedResults: 6,
-  /** The store: the operator's limit on scripts, the use of all free memory, and exact lag. */
-  level6Store: 6,
 
   /** Replicated actors: a rejection has a reason, and `retry` applies no rejected event. */
   rejectionReasons: 7,
@@ -55,10 +53,6 @@ export const replayedCapabilities = {
   packedIds: 7,
   /** An operator can erase a forgotten instance from receipts, sessions and files. */
   erasure: 7,
-  /** A worker accepts a claim before its attempt begins and counts. */
-  workerOffers: 7,
-  /** An activity sends events back, and saves checkpoints. */
-  activityProgress: 7,
   /** Replicated actors: the leader ends a batch whose steps take long or have large results. */
   shortBatches: 7,
   /** An instance can invoke another, and a message can refuse to create its receiver. */
@@ -75,14 +69,8 @@ export const replayedCapabilities = {
 
   /** Replicated actors: a broken receiver keeps the messages that no sender takes back. */
   keptMessages: 9,
-  /** A call can reject an event that no transition takes, and can share its id with a `start`. */
-  strictCalls: 9,
   /** The command `upgrade` has the version of the step semantics in a field of its own. */
   separateRules: 9,
-  /** A leader that hands over keeps its running attempts as a worker. */
-  serverWorkers: 9,
-  /** A leader that replaces an offer with a claim of its own counts no interruption. */
-  replacedOffers: 9,
   /** The log counts the starts of the activities that have a `rate`. */
   rateLimits: 9,
   /** A deploy enters the states that it adds, and compares timers by their transitions. */

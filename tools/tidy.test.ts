@@ -576,7 +576,21 @@ const replayingCode: readonly string[] = [
   'actors/replayedCapabilities.ts',
   'services/kv/service/entryLimiter.ts',
   'services/kv/store/kvStore.ts',
-  'services/replicated/',
+  ...[
+    'admin/findUnfitInstances.ts', // reads old backups
+    'leader/deploys/deployment.ts', // a leader seals the end of an old log
+    'leader/deploys/versionUse.ts',
+    'leader/entryGates.ts',
+    'leader/speculation/evaluator.ts',
+    'log/instancesSnapshot.ts',
+    'log/legacy/',
+    'log/results/seals.ts',
+    'log/sharding/shardTransfer.ts',
+    'log/stepSemanticsOf.ts',
+    'model/semanticsVersions.ts',
+    'model/state/instanceStore.ts',
+    'model/state/storedCharts.ts',
+  ].map((path) => `services/replicated/${path}`),
 ];
 
 it('only the code that replays names a feature level below the floor', () => {
@@ -585,8 +599,20 @@ it('only the code that replays names a feature level below the floor', () => {
     `replayedCapabilities\\.js|capabilities\\.(?:${names})\\b|supports\\([^;]*?'(?:${names})'`,
     'u',
   );
+  const storeFlags = /store\.isBounded|logsResults|hasActorSystems/u;
   const offenders = shipped.filter(
-    ({ path, text }) => mention.test(text) && !replayingCode.some((it) => path.startsWith(it)),
+    ({ path, text }) =>
+      (mention.test(text) || storeFlags.test(text)) &&
+      !replayingCode.some((it) => path.startsWith(it)),
   );
   expect(offenders.map(({ path }) => path)).toEqual([]);
+});
+
+it('the replay code of replicated actors is entered through three files', () => {
+  const isLegacy = (path: string) => path.startsWith('services/replicated/log/legacy/');
+  const others = shipped.filter(({ path }) => !isLegacy(path));
+  const names = others.flatMap(localImports).flatMap((it) => (isLegacy(it) ? basename(it) : []));
+  expect(new Set(names.map((name) => name.split('.')[0]))).toEqual(
+    new Set(['hashSealGate', 'legacy', 'legacySteps']),
+  );
 });

@@ -1,15 +1,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createMachine, fromPromise } from 'xstate';
+import { createMachine } from 'xstate';
 import { floorLevel } from '../../actors/capabilities.js';
 import { createCluster } from '../../actors/cluster.js';
 import { LeaderReads } from '../../actors/pending/leaderReads.js';
 import { boundMembers } from '../platform/sharding/shardable/delegateMembers.js';
 import type { Instances } from './instances.js';
 import { replicate } from './replicate.js';
+import { activity } from './step/activity.js';
 import { adoptionOf } from './testSupport/atLevel.fixture.js';
 import { InstancesLog } from './testSupport/instancesLog.fixture.js';
 
-const job = createMachine({ invoke: { src: fromPromise(() => new Promise(() => {})) } });
+const job = createMachine(
+  { invoke: { src: 'work' } },
+  { actors: { work: activity(async () => {}) } },
+);
 const raise = { duty: 'upgrade', rules: floorLevel };
 
 describe('a log below the floor', () => {

@@ -7,6 +7,7 @@
  * same states or stop.
  */
 
+import { floorLevel } from '../../actors/capabilities.js';
 import { thrownBy } from '../../properties/evidence/searches/components/checks.js';
 import { withLimits } from '../../properties/evidence/searches/components/draws.js';
 import { burn, SimulatedInterrupter } from '../../testSupport/actorProbes/simulatedInterrupter.js';
@@ -17,7 +18,7 @@ import { Instances } from './instances.js';
 import { shardOf } from './log/sharding/shardsOfRequest.js';
 import { parseState } from './model/packing/packedState.js';
 import { reasonOfText } from './model/rejectionTexts.js';
-import { semanticsUpgradeCommand } from './model/semanticsVersions.js';
+import { encodeRelease, semanticsUpgradeCommand } from './model/semanticsVersions.js';
 import { toStored } from './model/state/commandCodec.js';
 import { firesAtMs, type Instance } from './model/state/instance.js';
 import { type InstanceUpdate } from './reads/changes/watchable.js';
@@ -447,7 +448,9 @@ function playLog(dice: Dice, hasSeals: boolean): void {
   const adopt = (rules: number): void =>
     log.append(
       toStored(
-        semanticsUpgradeCommand({ semanticsLevel: 1 }, rules) ?? { kind: 'upgrade', release: 1 },
+        rules < floorLevel
+          ? { kind: 'upgrade', release: encodeRelease({ release: 0, rules }) || 1 }
+          : semanticsUpgradeCommand({ semanticsLevel: 1 }, rules)!,
       ),
     );
   adopt(firstRules);

@@ -390,10 +390,11 @@ describe('a server', () => {
 
   it('whose replay contradicts a digest stops before the first sealed entry', () => {
     const log = new Log(counter);
+    const admit = readAhead(log);
     log.instances.replay();
     log.send(add);
     log.apply({ duty: 'check', index: 1, digest: '0'.repeat(16) });
-    const admit = readAhead(log.adoptNewestSemantics());
+    log.adoptNewestSemantics();
     expect(() => admit(4)).toThrow('another state after entry 1');
   });
 
@@ -401,7 +402,7 @@ describe('a server', () => {
     const machine = createMachine({ after: { 1: { actions: assign(() => JSON.parse('{')) } } });
     const [log, onFailure] = [new Log(machine).adoptNewestSemantics(), vi.fn()];
     log.instances.whenFailed(onFailure);
-    log.instances.replay();
+    log.showLog().instances.replay();
     log.send(add);
     log.instances.tick(1);
     expect([log.instances.failures().count, onFailure.mock.calls]).toEqual([1, []]);

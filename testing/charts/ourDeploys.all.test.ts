@@ -7,7 +7,7 @@ import {
 } from '../../services/replicated/leader/deploys/deployMachine.js';
 import { testPaths } from './testPaths.js';
 
-/** A leader that alone has its code, which the instances fit, while no member has the active one. */
+/** Only the leader has its code, which the instances fit, and no member has the active one. */
 const alone: DeployFacts = {
   hasPolled: true,
   isInformed: true,

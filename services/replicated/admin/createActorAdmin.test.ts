@@ -187,16 +187,6 @@ describe('a repair', () => {
     const { instances, isAborted } = await orders.admin.resume({ where });
     expect([instances.length, instances[0]!.outcome, isAborted]).toEqual([64, 'unknown', true]);
   });
-
-  it('has no effect below feature level 5', async () => {
-    const orders = new TroubledOrders({}, false);
-    orders.send('a', 'other');
-    const { instances } = await orders.admin.forget({ machine, key: 'a' });
-    expect(instances).toMatchObject([
-      { outcome: 'notDone', reason: expect.stringContaining('earlier release') },
-    ]);
-    expect(await orders.history('a')).toEqual([]);
-  });
 });
 
 describe('a request', () => {
@@ -233,12 +223,6 @@ describe('a request', () => {
     await expect(result).rejects.toThrow(message);
     await expect(result).rejects.toBeInstanceOf(RangeError);
   });
-
-  it('fails clearly at a server of an earlier release', async () => {
-    const query = () => Promise.reject(new Error('there is no machine undefined; known: order'));
-    const admin = actorAdmin({ query, execute: query, watch: query });
-    await expect(admin.list()).rejects.toMatchObject({ code: 'RAFT_VERSION' });
-  });
 });
 
 it('a dump continues with the next group', async () => {
@@ -262,14 +246,6 @@ it('a start that times out has an unknown outcome', async () => {
   const admin = actorAdmin({ ...new TroubledOrders().connection, execute });
   expect((await admin.start({ machine, key: 'a' })).instances).toMatchObject([
     { outcome: 'unknown' },
-  ]);
-});
-
-it('a resume whose inbox does not shrink is rejected', async () => {
-  const execute = async () => ({ outcome: 'done', remaining: 3 });
-  const admin = actorAdmin({ ...new TroubledOrders().connection, execute });
-  expect((await admin.resume({ machine, key: 'a' })).instances).toMatchObject([
-    { outcome: 'rejected', reason: expect.stringContaining('stays paused') },
   ]);
 });
 
@@ -322,14 +298,6 @@ describe('over a connection', () => {
     const query = async (request: never) => edit(await orders.connection.query(request), request);
     return actorAdmin({ ...orders.connection, query, ...fields });
   }
-
-  it.each<[string, (response: any) => unknown]>([
-    ['knows no lists', () => Promise.reject(new Error('there is no machine undefined'))],
-    ['knows no inspection', () => ({})],
-    ['knows no summaries', (response) => ({ ...response, instances: [{ address: 'order/a' }] })],
-  ])('a server that %s is reported as an earlier release', async (_, edit) => {
-    await expect(adminWith(edit).list()).rejects.toMatchObject({ code: 'RAFT_VERSION' });
-  });
 
   it('workers are listed by their ids', async () => {
     const inspected = ['b', 'c', 'a'].map((id) => ({ id, running: 0 }));

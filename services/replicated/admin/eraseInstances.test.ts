@@ -106,18 +106,6 @@ it('erases more receipts than one entry takes', slow, async () => {
   expect([await erase(), filesWithSecret(cluster)]).toEqual([complete, []]);
 });
 
-it('asks for an upgrade if the leader runs release 0.5.0', async () => {
-  const { cluster, erase } = await start(1);
-  const result = await erase(target, {
-    clock: cluster.clock,
-    execute: (command) =>
-      Promise.reject(new Error(`invalid system command: ${JSON.stringify(command)}`)),
-    watch: (query, options) => cluster.watch(query, options),
-    query: (query, options) => cluster.query(query, options),
-  });
-  expect(result).toEqual(failure('finish the upgrade'));
-});
-
 describe('in a group that has requested the purge at index 1', () => {
   function setUp(problemAt: (ms: number) => string | undefined = () => undefined) {
     const clock = new VirtualTime();

@@ -40,15 +40,6 @@ it('a large event is sent alone, in its turn', async () => {
   expect(batches).toEqual(['a', 'bc', 'd', 'e']);
 });
 
-it('a cluster without batches gets the events one by one', async () => {
-  const { queue, batches, rejected, idle } = setUp(({ events }) => {
-    if (events.length > 1) throw new Error('there is no such duty: send');
-  });
-  for (const type of 'abc') queue.send({ type });
-  await idle();
-  expect([batches, rejected]).toEqual([['a', 'b', 'c'], []]);
-});
-
 it('a single event that the cluster does not support is rejected', async () => {
   const { queue, rejected } = setUp(() => {
     throw new Error('there is no such duty: send');

@@ -98,9 +98,7 @@ describe('concurrent commands', () => {
   }
 
   it.each<[string, object | undefined, object, object]>([
-    ['a b c d', {}, {}, {}],
-    ['a bcd', { at: 0 }, {}, {}],
-    ['a bc d', { at: 0 }, { duty: 'send', events: [1] }, {}],
+    ['a bcd', {}, {}, {}],
     ['a bcd', undefined, { duty: 'send', events: [1] }, {}],
     ['a bc d', undefined, { duty: 'send', events: [1, 2] }, {}],
     ['a bc c', undefined, { key: 'c' }, {}],

@@ -3,7 +3,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import { earlierReleaseReason } from '../model/state/instanceCommand.js';
 import { shardCount } from '../model/state/shardMapping.js';
 import { replicate } from '../replicate.js';
 import { now } from '../sandbox/stepContext.js';
@@ -167,23 +166,6 @@ it('a result without a state has no snapshot, and gives the time of the cluster'
   clock.advance(1);
   expect(snapshot.can({ type: 'late' })).toBe(true);
 });
-
-it.each([
-  ['send', 'need feature level 4'],
-  ['other', 'other: '],
-])(
-  'a call that lacks the feature "%s" stops trying well before its deadline',
-  async (feature, message) => {
-    const { logic, respond, settle, pending } = setUp();
-    const error = logic.start({ timeoutMs: 300 }).catch(String);
-    for (const timeoutMs of [300, 200, 100]) {
-      expect(pending.execute).toMatchObject([{ options: { timeoutMs } }]);
-      await respond('execute', new Error(`${feature}: ${earlierReleaseReason}`));
-      await settle(100);
-    }
-    expect(await error).toContain(message);
-  },
-);
 
 it('an unknown state is an error, except for a client that is tolerant or has no chart', () => {
   const state = viewOf(1, { value: 'new' }).snapshot as never;

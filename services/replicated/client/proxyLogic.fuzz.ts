@@ -8,7 +8,6 @@
 
 import { type AnyActor, type AnyStateMachine, createActor } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import { filledArray } from '../../../machines/basics/arrays.js';
 import { drawBudgets, overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
 import { type Dice } from '../../../testSupport/runs/dice.js';
 import { check, checkEqual, outcomeOf } from '../../../testSupport/runs/programChecks.js';
@@ -255,27 +254,18 @@ class ProxyClient {
     await this.#group.clock.finish(Promise.all(calls));
   }
 
-  /** A native call waits for the feature level that it needs, until its timeout. */
-  async #callEarly(key: string): Promise<void> {
-    const [n, refusalCount] = [++this.#count, this.#dice.pick([1, 3, 50])];
-    this.#errors.execute = filledArray(
-      refusalCount,
-      decodeRejection({ error: 'not yet', reason: 'unsupported' }),
-    );
+  /** A native call does not repeat a command that the servers have rejected. */
+  async #callRejected(key: string): Promise<void> {
+    this.#errors.execute = [decodeRejection({ error: 'not yet', reason: 'unsupported' })];
     const error = await this.#group.clock.errorOf(
-      this.#logicOf(key).execute({ type: 'add', n }, { timeoutMs: 1_000 }),
+      this.#logicOf(key).execute({ type: 'add', n: ++this.#count }, { timeoutMs: 1_000 }),
     );
-    checkEqual(
-      'the refusal of an early call',
-      error?.reason,
-      refusalCount > 10 ? 'unsupported' : undefined,
-    );
-    if (error === undefined) this.#add(key, n);
+    checkEqual('the reason of a rejected call', error?.reason, 'unsupported');
     this.#errors.execute = [];
   }
 
   async faultyCall(key: string): Promise<void> {
-    if (this.#web === undefined) return this.#callEarly(key);
+    if (this.#web === undefined) return this.#callRejected(key);
     const [dice, n, { clock }, controller] = [
       this.#dice,
       ++this.#count,

@@ -166,20 +166,6 @@ it('an actor whose input cannot be encoded fails, and creates no instance', asyn
   expect(await logic.find()).toBeUndefined();
 });
 
-it('an event with an id is resent until the feature level allows it', async () => {
-  await using cluster = await createCluster({ servers: 1, stateMachine: machines });
-  let callCount = 0;
-  const tooOld = new Error('there is no such duty: send');
-  const execute: ActorConnection['execute'] = (command) =>
-    ++callCount < 3 ? Promise.reject(tooOld) : cluster.execute(command);
-  const logic = machines.actor({ ...remoteClient(cluster), execute }, 'order', 'k');
-  const { snapshot } = await logic.execute(
-    { type: 'add', item: 'apple' },
-    { id: 'x', timeoutMs: 50_000 },
-  );
-  expect(snapshot?.context.lines).toEqual(['apple']);
-});
-
 describe('without a response from the cluster', () => {
   const pending = () => new Promise<never>(() => {});
   const silent = { execute: pending, query: pending, watch: pending };

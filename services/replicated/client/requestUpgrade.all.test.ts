@@ -70,7 +70,7 @@ it('is rejected if an instance enters a removed state after the check', async ()
   send(log, 1, 'look');
   const upgrading = upgrade(connectionTo(log, () => send(log, 1, 'pack')) as never, 2);
   await expect(upgrading).rejects.toMatchObject({
-    code: 'RAFT_VERSION',
+    reason: 'unfit',
     message: expect.stringContaining('the states of 1 instance: 1 of order in "packing" ("1")'),
   });
 });

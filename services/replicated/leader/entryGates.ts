@@ -2,7 +2,7 @@
  * Connects the three parts of an event's path to the log: `speculation/` evaluates entries on the
  * leader, `results/` holds an entry until its seal is committed, and `applying/` applies it.
  */
-import { type HashSealGate, legacy } from '../log/legacy/legacy.js';
+import { HashSealGate } from '../log/legacy/hashSealGate.js';
 import { ResultGate, type ResultGateHost } from '../log/results/resultGate.js';
 import { Seals } from '../log/results/seals.js';
 import { SlowSteps } from '../log/results/slowSteps.js';
@@ -28,7 +28,7 @@ export class EntryGates {
     this.#slowSteps = slowSteps;
     this.#turns = sealer.evaluator.turns;
     this.#results = new ResultGate(host, seals, slowSteps, sealer);
-    this.#hashSeals = new legacy.HashSealGate(host, slowSteps);
+    this.#hashSeals = new HashSealGate(host, slowSteps);
     host.log.beforeAppend(sealer.sealEarly);
   }
 

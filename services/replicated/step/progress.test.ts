@@ -2,20 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
 import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../testSupport/sampling.js';
-import { canRun } from '../leader/activities/workerCode.js';
-import { attachSearch } from '../leader/searchHooks.js';
 import { replicate } from '../replicate.js';
-import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { type JobCall, Jobs } from '../testSupport/jobs.fixture.js';
 import { type ActivityCall, type ActivityWork, activity } from './activity.js';
 
 const token = (text: string) => ({ type: 'token', text });
-const allShards = { first: 0, last: 255 };
 
 describe.each(['the leader', 'a worker'])('progress on %s', (place) => {
-  async function start(level = 7) {
+  async function start() {
     const jobs = new Jobs();
-    await jobs.serve(atLevel(level, jobs.code({ retry: { attempts: 2, delayMs: 0 } })));
+    await jobs.serve(jobs.code({ retry: { attempts: 2, delayMs: 0 } }));
     if (place === 'a worker') await jobs.addWorker();
     await jobs.start('k');
     return jobs;
@@ -50,11 +46,6 @@ describe.each(['the leader', 'a worker'])('progress on %s', (place) => {
       value: 'done',
       context: { text: 'abcd' },
     });
-  });
-
-  it('fails clearly below feature level 7', async () => {
-    const jobs = await start(6);
-    await expect(jobs.last.saveCheckpoint(1)).rejects.toThrow('need feature level 7');
   });
 });
 
@@ -134,22 +125,6 @@ it('with full memory, a stream does not wait for an instance that needs its slot
   await report(1);
   await report(2);
   expect(stored).toEqual(['a', 'b', 'c']);
-});
-
-it('a checkpoint goes to no group and no worker of release 0.5.0', async () => {
-  const jobs = await new Jobs().serve();
-  await jobs.start('k');
-  // A group of level 10 demands its own level, whatever its shards hold.
-  const { store } = jobs.instances[attachSearch]();
-  store.semanticsLevel = 9;
-  const levelNeededFrom9 = () => jobs.instances.prerequisiteOf(allShards)?.level;
-  expect(levelNeededFrom9()).toBeUndefined();
-  await jobs.settle(jobs.last.saveCheckpoint(1));
-  expect(levelNeededFrom9()).toBe(7);
-  const heartbeat = { activities: { m: ['work'] }, release: 1 } as never;
-  const needed = { machine: 'm', name: 'work', release: 1, key: '1 work' };
-  const results = [false, true].map((it) => canRun(heartbeat, { ...needed, hasCheckpoint: it }));
-  expect(results).toEqual([true, false]);
 });
 
 it('a deploy converts checkpoints, also those of an attempt that outlives it', async () => {

@@ -1,13 +1,14 @@
 /** Test fixture: machines whose log stays at an earlier feature level. */
+
+import type { LeaderCleanup, LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { floorLevel } from '../../../actors/capabilities.js';
 import { boundMembers } from '../../platform/sharding/shardable/delegateMembers.js';
+import type { Instances } from '../instances.js';
+import { attachSearch } from '../leader/searchHooks.js';
 import { encodeRelease } from '../model/semanticsVersions.js';
 import type { Replicated } from '../replicate.js';
 
-/**
- * Below the floor, the servers only write and apply the entries of calls and timers, to test their
- * replay. The leader runs no activities or other tasks.
- */
+/** Below the floor, these servers write a log like an earlier release's, to test its replay. */
 export function atLevel<R extends Replicated<any>>(level: number, machines: R): R {
   return new Proxy(machines, {
     apply(target, _, [id, surroundings]) {
@@ -16,7 +17,7 @@ export function atLevel<R extends Replicated<any>>(level: number, machines: R): 
         return {
           ...boundMembers(inner),
           elected: () => (level > 1 ? adoptionOf(level) : undefined),
-          lead: () => () => {},
+          lead: (context: any) => leadAtAnyLevel(inner as unknown as Instances, context),
           stateReports: { ...boundMembers(inner.stateReports!), holdsReads: () => false },
         };
       return {
@@ -27,6 +28,20 @@ export function atLevel<R extends Replicated<any>>(level: number, machines: R): 
       };
     },
   });
+}
+
+/** Runs the leader's tasks at the level that the log has, and never raises that level. */
+export function leadAtAnyLevel(instances: Instances, context: LeaderContext<any>): LeaderCleanup {
+  const { store } = instances[attachSearch]();
+  Object.defineProperty(store, 'isBelowFloor', { value: false, configurable: true });
+  const stepDown = instances.lead({
+    ...context,
+    propose(command, onSettled) {
+      if (!('rules' in command)) context.propose(command, onSettled);
+    },
+  });
+  Reflect.deleteProperty(store, 'isBelowFloor');
+  return stepDown;
 }
 
 /** Returns the command with which a release below the floor adopted its rules. */

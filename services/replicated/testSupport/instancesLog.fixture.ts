@@ -1,20 +1,17 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
 
 import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
-import { floorLevel } from '../../../actors/capabilities.js';
 import { ManualClock } from '../../../testSupport/manualClock.js';
 import { Instances } from '../instances.js';
 import type { OfferedAttempt } from '../leader/activities/activityRun.js';
 import { attachSearch } from '../leader/searchHooks.js';
 import { type Stored } from '../model/state/commandCodec.js';
 import type { InstanceResult } from '../model/state/instanceCommand.js';
-import { recordedAt, StoredCharts } from '../model/state/storedCharts.js';
 import type { SystemCommand } from '../model/systemCommand.js';
 import type { InstanceUpdate } from '../reads/changes/watchable.js';
 import { replicate } from '../replicate.js';
 import { activityDefinitionOf } from '../step/activity.js';
-import { chartSetOf } from '../step/adapting/skeleton.js';
-import { adoptionOf } from './atLevel.fixture.js';
+import { adoptionOf, leadAtAnyLevel } from './atLevel.fixture.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */
 export class InstancesLog {
@@ -77,8 +74,8 @@ export class InstancesLog {
   /** Makes the server the leader. Its proposals are queued until `commit`. */
   becomeLeader(term = this.#term): this {
     this.#term = term;
-    this.#raiseToFloor();
-    this.#stepDown = this.instances.lead({
+    this.showLog();
+    this.#stepDown = leadAtAnyLevel(this.instances, {
       term,
       clock: this.clock,
       propose: (command, ended = () => {}) =>
@@ -87,9 +84,8 @@ export class InstancesLog {
     return this;
   }
 
-  /** A leader needs a log at the floor. No entry passes the gate, so steps still run directly. */
-  #raiseToFloor(): void {
-    const { store, releases } = this.instances[attachSearch]();
+  /** A leader and a replay need the log. No entry passes the gate, so steps still run directly. */
+  showLog(): this {
     if (this.instances.deployment() === undefined)
       this.instances.lookAhead({
         clock: this.clock,
@@ -101,9 +97,7 @@ export class InstancesLog {
         handOver: () => false,
         beforeAppend: () => {},
       } as never);
-    store.semanticsLevel = Math.max(store.semanticsLevel, floorLevel);
-    const own = chartSetOf(releases.codeFor(store.machinesVersion));
-    store.charts ??= StoredCharts.first(recordedAt(store.semanticsLevel, own), true);
+    return this;
   }
 
   stepDown(): this {

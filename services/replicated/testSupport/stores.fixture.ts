@@ -58,7 +58,7 @@ export function heartbeatOf(worker: string, fields: object = {}): Heartbeat {
   const { release = 1, activities = { m: ['work'] } } = fields as Partial<Heartbeat>;
   const keys = Object.entries(activities).flatMap(([name, sources]) => {
     const actors = Object.fromEntries(sources.map((source) => [source, 'activity']));
-    const chart = { name, skeleton: { actors } } as unknown as StoredChart;
+    const chart = { name, skeleton: { config: {}, actors } } as unknown as StoredChart;
     return sources.map((source) => activityKeyOf(chart, release, source)!);
   });
   return {

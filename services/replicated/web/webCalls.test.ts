@@ -116,7 +116,7 @@ describe('an event for a missing instance', () => {
     expect(await lines()).toBeUndefined();
   });
 
-  it.each([6, 7, 9])('needs that permission at feature level %i', slow, async (level) => {
+  it.each([9, 10])('needs that permission at feature level %i', slow, async (level) => {
     let mayStart = false;
     const authorize: JournalOptions['authorize'] = ({ action }) => action !== 'start' || mayStart;
     const { page, run, lines } = setUp({ authorize }, atLevel(level, machines));

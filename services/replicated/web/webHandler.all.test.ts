@@ -3,7 +3,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
 import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { boundMembers } from '../../platform/sharding/shardable/delegateMembers.js';
-import { earlierReleaseReason } from '../model/state/instanceCommand.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 import { parseRequest } from './parseRequest.js';
@@ -399,10 +398,8 @@ it.each([
   expect([body.error.outcome, await lines()]).toEqual([outcome, expected]);
 });
 
-it.each([
-  [earlierReleaseReason, 'RAFT_VERSION'],
-  ['secret', 'RAFT_APPLY_THREW'],
-])('a command that is rejected with "%s" gives %s', async (message, code) => {
+it('a rejection that arrives as text is not passed on', async () => {
+  const [message, code] = ['secret', 'RAFT_APPLY_THREW'];
   const { cluster, web } = await setUp(openRules);
   vi.spyOn(cluster, 'execute').mockRejectedValue(
     new RaftError('RAFT_APPLY_THREW', 'done', message),

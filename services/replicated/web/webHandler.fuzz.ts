@@ -123,7 +123,6 @@ const eventOutcomes: Readonly<Record<string, unknown>> = {
 /** The reason for which the cluster rejects a whole request, and the code that the client gets. */
 const outages = [
   [undefined, 'RAFT_TIMEOUT'],
-  ['unsupported', 'RAFT_VERSION'],
   ['paused', 'RAFT_OVERLOADED'],
   ['threw', 'RAFT_APPLY_THREW'],
   ['unknownMachine', 'RAFT_HANDLER_THREW'],

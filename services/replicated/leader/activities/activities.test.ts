@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createActor, fromPromise, setup, toPromise } from 'xstate';
+import { assign, createActor, createMachine, fromPromise, setup, toPromise } from 'xstate';
 import { slow } from '../../../../testSupport/sampling.js';
 import {
   assignActivity,
   claimActivities,
   findClaimedActivity,
+  findPendingActivity,
   isClaimOutdated,
 } from '../../log/applying/activityClaims.js';
 import { limits } from '../../model/limits.js';
@@ -18,6 +19,7 @@ import {
   put,
   putActivity,
 } from '../../testSupport/stores.fixture.js';
+import { attachSearch } from '../searchHooks.js';
 
 describe('an activity', () => {
   it('is started only by the leader, once its claim is committed', () => {
@@ -50,7 +52,7 @@ describe('an activity', () => {
     expect(log.proposed.filter(({ duty }) => duty === 'claim')).toEqual([]);
   });
 
-  it('delivers its failure as a serializable error', () => {
+  it('delivers its failure as a serializable value', () => {
     const { log, runs, context } = createActivityLog();
     log.becomeLeader();
     const errors = [
@@ -65,9 +67,9 @@ describe('an activity', () => {
       log.commit();
     }
     expect(context().failures).toEqual([
-      { name: 'TypeError', message: 'no card', code: 'E_CARD' },
-      { name: 'Error', message: 'a text' },
-      { name: 'Error', message: 'rejected with undefined' },
+      { name: 'TypeError', message: 'no card', code: 'E_CARD', card: {} },
+      'a text',
+      { $undefined: true },
     ]);
   });
 
@@ -155,8 +157,10 @@ describe('an activity', () => {
     log.clock.advance(200);
     log.commit();
     expect(runs).toHaveLength(max);
-    for (const work of runs.slice(0, 2)) work.done({ output: 'paid' });
-    log.commit();
+    for (const work of runs.slice(0, 2)) {
+      work.done({ output: 'paid' });
+      log.commit();
+    }
     log.clock.advance(100);
     log.commit();
     expect(runs).toHaveLength(max + 2);
@@ -276,6 +280,7 @@ describe('an activity across leader changes', () => {
     expect(runs).toHaveLength(1);
     runs[0]!.done({ output: 'paid' });
     for (let lost = 0; lost < 3; lost++) {
+      log.clock.settle();
       expect(log.proposed).toMatchObject([{ duty: 'settle' }]);
       log.dropProposals();
       log.clock.advance(100);
@@ -354,10 +359,12 @@ describe('a claim', () => {
     [8, 1],
     [9, undefined],
   ])('that replaces an offer at level %i gives %s interruptions', (semanticsLevel, count) => {
-    const store = Object.assign(emptyStore(), { semanticsLevel });
+    const log = new Log(createMachine({}));
+    const store = Object.assign(log.instances[attachSearch]().store, { semanticsLevel });
     const claim = { term: 2, token: 1, worker: 'w', isOffer: true };
     putActivity(store, 1, { uid: 'key', attempt: 0, claim });
-    const [claimed] = claimActivities(store, { kind: 'claim', numbers: [1] }, entry);
+    log.apply({ duty: 'claim', numbers: [1] });
+    const claimed = findPendingActivity(store, 1);
     expect([claimed!.activity.attempt, claimed!.activity.interruptions]).toEqual([1, count]);
   });
 

@@ -48,17 +48,6 @@ it('an attempt that is stopped before it begins does not run', () => {
   expect(attempts).toEqual([]);
 });
 
-it('below feature level 4, the leader retries without a log entry', () => {
-  const { clock, attempts, proposed } = start(retried, 2);
-  clock.settle();
-  for (const n of [0, 1]) {
-    attempts[n]!.done({ error: new Error(`failure ${n}`) });
-    clock.advance(100);
-  }
-  expect(attempts.map(({ call }) => call.attempt)).toEqual([1, 2]);
-  expect(proposed).toMatchObject([{ kind: 'settle', error: { message: 'failure 1' } }]);
-});
-
 it.each([
   ['is not defined in this version', undefined],
   ['cannot be replicated', fromCallback(({ sendBack }) => sendBack({ type: 'x', run() {} }))],

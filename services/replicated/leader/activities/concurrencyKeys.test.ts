@@ -82,7 +82,9 @@ it('a new key function gets only converted inputs', async () => {
   const seen = new Set<string>();
   const concurrency = { key: (input: string) => seen.add(input) && key(input), limit: 1 };
   const m = { actors: { work: { input: (old: string) => old.toUpperCase() } } };
-  await (await jobs.serve()).start('a1', 'a2', 'a3');
+  await jobs.serve();
+  // A batch of these calls would not replay under the lower limit.
+  for (const name of ['a1', 'a2', 'a3']) await jobs.start(name);
   const restoreLimits = overrideLimits({ workPerEntryMax: 500 });
   const next = jobs.code({ concurrency }, { version: 2, migratePayloads: { m } });
   await jobs.deployment.deploy(next).finally(restoreLimits);

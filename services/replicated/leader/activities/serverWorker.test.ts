@@ -1,7 +1,10 @@
 import { expect, it, vi } from 'vitest';
+import { createMachine } from 'xstate';
 import { assignActivity, findPendingActivity } from '../../log/applying/activityClaims.js';
 import { activity } from '../../step/activity.js';
+import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { emptyStore, putActivity, scriptedLeader } from '../../testSupport/stores.fixture.js';
+import { attachSearch } from '../searchHooks.js';
 import type { OfferedAttempt } from './activityRun.js';
 import { ActivityRunner } from './activityRunner.js';
 import { ServerWorker } from './serverWorker.js';
@@ -132,11 +135,13 @@ it('a drain waits for the steps in the log that have claimed an activity', () =>
 });
 
 it.each([
-  [8, 20],
+  [8, 1],
   [9, 7],
 ])('at feature level %i, the assignment to a server leaves the token %i', (level, token) => {
-  const store = emptyStore(level);
+  const log = new InstancesLog(createMachine({}));
+  const store = Object.assign(log.instances[attachSearch]().store, { semanticsLevel: level });
   putActivity(store, 1, { claim: { term: 1, token: 7 } });
-  assignActivity(store, { number: 1, replaces: 7, worker: 's', leaseMs: 1, isServer: true }, entry);
+  const assignment = { number: 1, replaces: 7, worker: 's', leaseMs: 1, isServer: true };
+  log.apply({ duty: 'assign', assignments: [assignment] });
   expect(findPendingActivity(store, 1)!.activity.claim!.token).toBe(token);
 });

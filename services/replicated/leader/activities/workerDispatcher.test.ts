@@ -21,13 +21,19 @@ import { attachSearch } from '../searchHooks.js';
 import { canRun, isResponsible } from './workerCode.js';
 import { WorkerDispatcher } from './workerDispatcher.js';
 
+/** Every worker but `silent` accepts its offer at once. */
+const accepted = ({ isOffer, ...assignment }: any) =>
+  assignment.worker === 'silent' ? { ...assignment, isOffer } : assignment;
+
 const host = { onWorkersChanged: () => {}, interruptionsMaxOf: () => 5 };
 
 /** Starts a leader's dispatcher on the state of `log`. Its assignments apply at once. */
 function lead({ instances }: ReturnType<typeof createActivityLog>['log'], leaseMs: number) {
   const [{ store }, clock] = [instances[attachSearch](), new ManualClock()];
   const propose = ({ assignments }: any, done?: (isApplied: boolean) => void) => {
-    for (const each of assignments) assignActivity(store, each, { term: 1, index: 9, at: 0 });
+    // Each worker accepts its offer at once.
+    for (const { isOffer: _, ...each } of assignments)
+      assignActivity(store, each, { term: 1, index: 9, at: 0 });
     done!(true);
   };
   const leaderContext = { term: 1, clock, propose };
@@ -178,7 +184,7 @@ function dispatch(
   const holders = (ms = 0): string => {
     for (leader.clock.advance(ms); leader.pending.length > 0; leader.end()) {
       for (const each of leader.pending[0].assignments) {
-        assignActivity(store, each, { term: 2, index: 100 + store.version, at: 0 });
+        assignActivity(store, accepted(each), { term: 2, index: 100 + store.version, at: 0 });
         dispatcher.add(findPendingActivity(store, each.number)!);
       }
     }
@@ -229,23 +235,13 @@ it('different activities take turns for one slot', () => {
   expect(holders()).toBe('--w');
 });
 
-it.each([
-  [true, 'b', undefined],
-  [undefined, 'a', 1],
-])(
-  'with takesOffers %s, a silent worker leaves its claim to %s, with %s interruptions',
-  (takesOffers, holder, interruptions) => {
-    const { beat, holders, records } = dispatch([{}]);
-    beat('a', { takesOffers, leaseMs: 500 });
-    expect(holders()).toBe('a');
-    beat('b');
-    expect([holders(300), holders(200), records()[0]!.interruptions]).toEqual([
-      holder,
-      'b',
-      interruptions,
-    ]);
-  },
-);
+it('a silent worker leaves its offer to another, without an interruption', () => {
+  const { beat, holders, records } = dispatch([{}]);
+  beat('silent', { leaseMs: 500 });
+  expect(holders()).toBe('silent');
+  beat('b');
+  expect([holders(300), holders(200), records()[0]!.interruptions]).toEqual(['b', 'b', undefined]);
+});
 
 it.each([
   [true, 1, undefined],
@@ -325,12 +321,12 @@ it('the first heartbeat after a deploy makes the leader check who is responsible
 });
 
 it.each([
-  [{}, 'k', true, true],
+  [{ keys: ['k'] }, 'k', true, true],
   [{ keys: ['other'] }, 'k', false, false],
   [{ release: 1, keys: ['k'] }, 'k', false, true],
   [{ release: 3 }, undefined, false, false],
   [{ release: 3, keys: ['2 k'] }, undefined, true, true],
-  [{ hasLeft: true }, 'k', true, false],
+  [{ hasLeft: true, keys: ['k'] }, 'k', true, false],
   [{ release: 1, activities: {} }, 'k', false, false],
 ])(
   'a worker with %j can run the key %s of version 2 (%s), and is responsible (%s)',
@@ -368,9 +364,10 @@ describe('the dispatcher', () => {
     const again = { ...suspect, claim: { ...suspect.claim, token: 2 } };
     const records = [{}, suspect, again].map((fields) => putActivity(emptyStore(), 1, fields));
     const options = { leaderContext, getStore: () => store, getLogTimeMs: () => 0 };
+    const heartbeat = heartbeatOf('w');
     const count = mapEntriesLeftBy(() => {
       const dispatcher = new WorkerDispatcher({ ...options, knownWorkers: new Map() }, host);
-      dispatcher.onHeartbeat(heartbeatOf('w'));
+      dispatcher.onHeartbeat(heartbeat);
       for (const record of records) dispatcher.add(record);
       dispatcher.remove(1);
       expect(clock.timers).toBe(1);

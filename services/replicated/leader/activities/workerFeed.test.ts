@@ -318,18 +318,6 @@ describe('a worker', () => {
     ]);
   });
 
-  it('sends no progress to a group that was reset to an earlier feature level', async () => {
-    const { change, respond, clock, attempts, pending } = start();
-    change({ 1: { isOffer: true } });
-    respond({ begun: [1] });
-    clock.advance(1_000);
-    respond({ version: 2 });
-    change({ 2: {} });
-    const saved = attempts[1]!.call.saveCheckpoint(1);
-    expect(pending).toEqual([]);
-    await expect(saved).rejects.toThrow('feature level 7');
-  });
-
   it('that is missing leaves a report of at most 10,000 waiting activities', () => {
     const store = emptyStore();
     putActivity(store, 1, { source: 'remote' });

@@ -92,18 +92,6 @@ describe('an automatic upgrade', () => {
     },
   );
 
-  it('works behind a wrapper without `lookAhead`', async () => {
-    const wrap = (machines: Replicated<any>): Replicated<any> =>
-      Object.assign(
-        (id: string) => Object.assign(machines(id), { lookAhead: undefined }),
-        machines,
-      );
-    const { deployment } = await start(wrap(first));
-    await deployment.deploy(wrap(second));
-    await deployment.wait(2_000);
-    expect(deployment.leader.versions).toMatchObject({ active: 2, canRemoveBefore: true });
-  });
-
   it('needs its option', async () => {
     const { deployment } = await start();
     const manual = replicate({ order: orderIn('open') }, { version: 2, before: first });

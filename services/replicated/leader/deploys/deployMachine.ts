@@ -91,7 +91,7 @@ export const deployMachine = setup({
           on: { elected: [{ guard: 'hasBefore', target: 'staging' }, { target: 'leading' }] },
         },
         leading: { on: { deposed: 'following' } },
-        // A leader with a version with `before` also polls the members while it has the active code.
+        // With `before`, a leader polls the members even while it has the active code.
         staging: { on: { deposed: 'following' } },
       },
     },

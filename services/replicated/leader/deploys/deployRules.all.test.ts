@@ -470,11 +470,11 @@ describe('a state that becomes active', () => {
     store.charts = StoredCharts.first(recordedAt(8, store.charts!.packed.active), true);
   };
 
-  it('follows the rules of level 8 if the stored chart has no labels', async () => {
+  it('is refused if the stored chart has no labels', async () => {
     const { group, deploy, log } = await start({ after: { 10: fee } });
     dropLabels(group);
     const next = { ...nested({ entry: 'mail' }), after: { 20: mail } };
-    expect([await deploy(next), log()]).toEqual([inner, 'fee']);
+    expect([await deploy(next), log()]).toEqual(['open', 'fee']);
   });
 
   it('is entered once an idle leader has recorded the labels', async () => {

@@ -2,7 +2,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { upgrade } from '../../client/requestUpgrade.js';
-import { LegacyUpgrader } from '../../log/legacy/legacyUpgrader.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { type ChartSet, StoredCharts } from '../../model/state/storedCharts.js';
@@ -315,17 +314,6 @@ it.each([20, 21])('a refused upgrade lists at most 20 of %i states', (count) => 
   expect(check.refusalOf(2)).toContain(count === 20 ? 'm in 19;' : 'm in 19, and others;');
 });
 
-it('a log without stored charts refuses a version that converts payloads', () => {
-  const machine = createMachine({});
-  const releases = new Releases([
-    { ...releaseOf(machine, 2), payloads: new Map([['m', {}]]) },
-    releaseOf(machine),
-  ]);
-  const store = Object.assign(new InstanceStore(), { machinesVersion: 1, semanticsLevel: 5 });
-  const upgrader = new LegacyUpgrader({ releases, getStore: () => store } as never);
-  expect(() => upgrader.check({ upgrade: 2, page: 0 })).toThrow('needs feature level 7');
-});
-
 it('old code is needed until a snapshot covers its last entry, or replaces the state', () => {
   let use = new VersionUse();
   const storeOf = (release: number, logsResults: boolean, upgradedFrom = 0) =>
@@ -440,6 +428,14 @@ describe('a server with other charts', () => {
     const failure = { refusedBy: 1, timers: [], activities: [] };
     store.change({ ...change(), failure, lastNumber: 0 } as never);
     expect(statusAfter(250).notReady).toBeUndefined();
+  });
+
+  it('refuses an edit of a chart that was stored without the labels of its actions', () => {
+    const { store, statusAfter } = startServer();
+    const { active } = store.charts!.packed;
+    const charts = active.charts.map(({ actions: _, ...chart }) => ({ ...chart, layout: 'old' }));
+    store.charts = StoredCharts.first({ ...active, charts }, true);
+    expect(statusAfter(250).blockedBy).toContain('start the servers once with unchanged machines');
   });
 
   it('warns once in each deploy that an instance does not fit', () => {

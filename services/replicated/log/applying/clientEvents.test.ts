@@ -65,7 +65,6 @@ describe('rejectUnhandled', () => {
 
   it.each([7, 8])('is refused at feature level %i, as its release would refuse it', (level) => {
     const log = new InstancesLog(parcel);
-    log.apply(log.instances.elected(5)!);
     log.instances[attachSearch]().store.semanticsLevel = level;
     const send = {
       duty: 'send',

@@ -250,8 +250,7 @@ function logAt(rules: number, config: object): InstancesLog {
 it.each([
   [2, { duty: 'send', ...address, events: [{ type: 'go' }] }, 'earlier release'],
   [2, { duty: 'results', index: 1, entries: [] }, 'earlier release'],
-  [newestSemantics, { duty: 'results', index: 1, entries: [] }, 'a wrapper hides it'],
-])('without access to its log, a machine under rules %i refuses %j', (rules, command, message) => {
+])('a log under rules %i refuses %j', (rules, command, message) => {
   expect(() => logAt(rules, {}).apply(command)).toThrow(message);
 });
 

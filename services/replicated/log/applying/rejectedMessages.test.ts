@@ -423,11 +423,10 @@ describe('a receiver that throws', () => {
   });
 
   it.each([
-    [8, true],
-    [9, false],
+    [9, true],
+    [10, false],
   ])('asks a group of level %i before a move (refused: %s)', async (level, isRefused) => {
-    const source = Object.assign((await withDeadLetters(1)).store(), { semanticsLevel: 9 });
-    const prerequisite = prerequisiteOf(source, shards)!;
+    const prerequisite = prerequisiteOf((await withDeadLetters(1)).store())!;
     const { cluster, send } = setUp(level);
     await send('seller', 'hello');
     const result = cluster.settled(cluster.execute(prerequisite.command as never));
@@ -579,15 +578,6 @@ it.each([
     Object.assign(server(), { memory });
     await send('plain', 'pay', range(3));
     expect([store().outbox[queues].count, drops]).toEqual([11, { [reason]: 2 }]);
-  },
-);
-
-it.each([{ isDeclined: true }, { original: { to: 'm/a' } }] as const)(
-  'moves a message with %j only to a group of feature level 9',
-  (fields) => {
-    const store = emptyStore(9);
-    store.outbox.add({ from: 'm/a', to: 'm/b', event: '{}', ...fields }, 0);
-    expect(prerequisiteOf(store, shards)?.level).toBe(9);
   },
 );
 

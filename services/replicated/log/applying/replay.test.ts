@@ -34,7 +34,7 @@ const sell = { type: 'sell' };
 describe('entries that were in the log when the server started', () => {
   it('emit nothing again to local observers, but reach remote watchers as usual', () => {
     const log = new InstancesLog(shop);
-    const endReplay = log.instances.replay();
+    const endReplay = log.showLog().instances.replay();
     const seen = log.watch();
     log.send(sell);
     log.send(sell, 100);
@@ -66,7 +66,7 @@ describe('entries that were in the log when the server started', () => {
     ['accept a state that matches the last digest', undefined, false],
   ])('%s, and are not snapshotted before that', (_, lastDigest, isRefused) => {
     const log = new InstancesLog(shop);
-    const endReplay = log.instances.replay();
+    const endReplay = log.showLog().instances.replay();
     log.send(sell);
     log.apply({ duty: 'check', index: 1, digest: 'that of a machine as it was' });
     log.apply({ duty: 'check', index: 1, digest: lastDigest ?? log.instances.digest() });

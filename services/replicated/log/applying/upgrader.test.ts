@@ -74,13 +74,10 @@ describe('an upgrade', () => {
     expect(log.instances.dueMs()).toBe(20);
   });
 
-  it('is refused at level 2 if it moves a deadline or removes a machine', async () => {
+  it('is refused at level 2 if it moves a deadline', async () => {
     await setUp(2, timed(10), { m: timed(10) }).request();
     await expect(setUp(2, timed(10), { m: timed(20) }).request()).rejects.toThrow(
       'timers or invocations must change',
-    );
-    await expect(setUp(2, timed(10), { other: timed(10) }).request()).rejects.toThrow(
-      'the machine m cannot be removed',
     );
   });
 

@@ -1,7 +1,7 @@
 /**
- * Verifies the entries that have no seals (`hashSeals.ts`). Their leaders wrote digests of the state
- * to the log, and a server whose own digest differs stops. The leader that raises such a log to the
- * floor writes the last digest.
+ * Verifies the entries that have no seals (`hashSeals.ts`). Their leaders wrote digests of the
+ * state to the log, and a server whose own digest differs stops. The leader that raises such a log
+ * to the floor writes the last digest.
  */
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';

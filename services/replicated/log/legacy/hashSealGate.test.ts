@@ -43,7 +43,7 @@ it('only the endless step of a slow entry fails, also in a replay', slow, async 
     machines.actor(deployment.connection, 'worker', key),
   );
   await deployment.wait(1_000);
-  await deployment.settle(Promise.all(actors.map((actor) => actor.start())));
+  for (const actor of actors) await deployment.settle(actor.start());
   const outcomes = await deployment.settle(
     Promise.allSettled(
       actors.map((actor, n) => actor.execute({ type: 'work', ms: n === 2 ? 1e12 : 30 })),
@@ -205,16 +205,6 @@ it('the entries before an endless step apply, and the verdict names that step', 
   expect(gate.admit(2)).toBe(false);
   expect(entries.at(-1)).toEqual([{ duty: 'verdict', index: 2, step: 0, timeoutMs: 500 }]);
   expect(log.excusePause).toHaveBeenCalledOnce();
-});
-
-it('a new leader gives its followers 100 ms before it runs an inherited entry', () => {
-  const { gate, clock, computed } = gateOn([[work('a')]], { term: () => 2, hasPeers: () => true });
-  const seen = [0, 99, 1].map((ms) => {
-    clock.advance(ms);
-    gate.admit(1);
-    return computed();
-  });
-  expect(seen).toEqual(['', '', 'a']);
 });
 
 it.each([

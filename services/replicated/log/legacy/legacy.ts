@@ -1,13 +1,12 @@
 /**
  * The entry to the code that applies the log entries of earlier releases. Other folders import only
- * this file, except for `../stepSemanticsOf.ts`, on which this folder itself depends.
+ * this file, except where that would make a cycle: `legacySteps.ts` and `hashSealGate.ts`.
  */
 import { supports } from '../../../../actors/capabilities.js';
 import type { Implementation } from '../applying/entries.js';
 import type { EntryContext } from '../applying/entryContext.js';
 import { createParts, type Semantics } from '../applying/semantics.js';
 import { DigestChecks } from './divergenceDetection.js';
-import { HashSealGate } from './hashSealGate.js';
 import { LegacyCode, Level9Code } from './legacyCode.js';
 import { isSealedAsUnknown, LegacyEntries, Level9Entries } from './legacyEntries.js';
 import { level7Semantics } from './level7Semantics.js';
@@ -15,7 +14,7 @@ import { level8Semantics } from './level8Semantics.js';
 import { level9Semantics } from './level9Semantics.js';
 import { NotDeterministic } from './nondeterminismGuards.js';
 
-export type { DigestChecks, HashSealGate };
+export type { DigestChecks };
 
 /** Returns the function that gives a replica its implementation of an earlier level. */
 function implementationsFor(
@@ -42,6 +41,5 @@ export const legacy = {
   implementationsFor,
   isSealedAsUnknown,
   DigestChecks,
-  HashSealGate,
   NotDeterministic,
 };

@@ -122,16 +122,6 @@ it('under rules 2, the check finds a migration that the next step would refuse',
 
 const payloads = new Map([['m', { events: { go: () => ({ type: 'converted' }) } }]]);
 
-it('conversions of payloads stop an upgrade, but not a new log or one at their version', () => {
-  const { store, check, instance } = upgradeTo(5, {}, { payloads });
-  expect(check).toThrow('needs feature level 7');
-  store.remove(instance);
-  for (const release of [0, 2]) {
-    store.machinesVersion = release;
-    expect(check()).toEqual({});
-  }
-});
-
 it.each([5, 6])('a step under rules %i converts its event only from rules 6 on', (rules) => {
   const { store, code, instance: base } = upgradeTo(rules, { on: { converted: {} } }, { payloads });
   store.machinesVersion = 2;

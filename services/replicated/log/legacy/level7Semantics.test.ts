@@ -73,7 +73,8 @@ describe('below feature level 8, a paused instance', () => {
     await orders.admin.pause(a);
     for (let text = 0; text < 10; text++) tell(orders, { type: 'note', text });
     const { index } = orders.log;
-    await orders.admin.resume({ where: { machine: 'order', condition: 'paused' } });
+    for (let n = 0; n < 10 && (await orders.describe('a')).condition === 'paused'; n++)
+      await orders.admin.resume(a);
     expect(orders.log.index - index).toBeGreaterThan(2);
     const { context, condition } = await orders.describe('a');
     const notes = [expect.any(String), 0, 1, 2, 3, 4, 5, 6, 7, 8, 9];

@@ -4,8 +4,8 @@
  *
  * Every rejected message returns to its sender, and is dropped uncounted if the sender does not
  * take it. A call's messages share the budget and the turn of their entry. The fields that a group
- * of a later level adds to messages and filters are ignored. So are the rates of activities, and the
- * mark of a former leader's attempt. The loss of an offer counts as an interruption. An id
+ * of a later level adds to messages and filters are ignored. So are the rates of activities, and
+ * the mark of a former leader's attempt. The loss of an offer counts as an interruption. An id
  * serves either a `start` or an event.
  */
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';

@@ -141,7 +141,7 @@ describe.each([5, 10])('at feature level %i, an endless step', (level) => {
   });
 });
 
-it('an endless step causes no election after an earlier one, although the leader is silent', async () => {
+it('a repeated endless step causes no election, although the leader is silent', async () => {
   const { cluster, settle, send } = await startCluster();
   const { simulation } = cluster;
   const terms = () => simulation.view().map(({ snapshot }) => snapshot?.context.currentTerm);

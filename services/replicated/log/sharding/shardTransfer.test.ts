@@ -20,7 +20,6 @@ import {
   importShards,
   lastShardThatFits,
   measureShards,
-  prerequisiteOf,
 } from './shardTransfer.js';
 
 it('keeps fencing tokens rising if a group passes shards on as soon as they arrive', () => {
@@ -49,8 +48,7 @@ it('a group that gets its first charts with a shard adapts its own instances', (
 });
 
 it.each([
-  [9, 6, { order: 'end', isTaken: false }],
-  [9, 7, { order: 'decide' }],
+  [9, 9, { order: 'decide' }],
   [10, 9, { order: 'end', isTaken: false }],
   [10, 10, { order: 'decide' }],
 ])('a move of packed ids from rules %i to %i goes on with %j', async (from, to, expected) => {
@@ -181,13 +179,5 @@ describe('the shard of one instance', () => {
     for (const target of [empty, used])
       importShards(target, give(storeWith({ charts: chartsWith() })).piece, 1);
     expect([empty.upgradedFrom, used.charts!.hasActiveLayout(instance)]).toEqual([0, false]);
-  });
-
-  it('needs feature level 7 for charts with links, and for a message with newer fields', () => {
-    const charts = chartsWith({ skeleton: { config: {}, actors: {}, links: ['child'] } });
-    const stores = [emptyStore(), storeWith({ charts }), emptyStore()];
-    for (const store of stores) store.semanticsLevel = 9;
-    stores[2]!.outbox.add({ ...createMessage('m/k', 'm/far', 0), create: false }, 0);
-    expect(stores.map((store) => !!prerequisiteOf(store, shards))).toEqual([false, true, true]);
   });
 });

@@ -9,6 +9,7 @@ import { beginDraft } from '../../step/evaluation/instanceDraft.js';
 import { migrateState, versionedStateOf } from '../../step/machineVersions.js';
 import { instance } from '../../step/messages/instanceLogic.js';
 import type { MessageEvent } from '../../step/messages/sendToInstance.js';
+import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';
 import type { InstanceStore } from './instanceStore.js';
@@ -57,11 +58,10 @@ it('invocations sort by time and then by number, after those of earlier releases
 });
 
 it('below feature level 8, the first claim makes the key', async () => {
-  const jobs = await serve();
-  storeOf(jobs).semanticsLevel = 7;
-  await jobs.start('a', 'b');
+  const jobs = new Jobs();
+  await jobs.serve(atLevel(7, jobs.code()));
+  await jobs.start('a');
   expect(jobs.last.id).toMatch(/^[0-9a-f]{16}-1-[0-9a-z]+$/u);
-  expect((await jobs.admin('describe', 'b')).activities[0]).not.toHaveProperty('idempotencyKey');
 });
 
 it('a copy of the data has the keys of waiting invocations, and makes other new ones', async () => {
@@ -181,6 +181,8 @@ it('a child that starts again in a copy of the data repeats its keys', slow, asy
   await original.start('a', 'b');
   await copy.deployment.wait(7_000);
   await move(storeOf(original), copy);
+  // A leader looks for new timers only after an entry, as which a real move arrives.
+  await copy.settle(copy.deployment.connection.execute({ duty: 'flush' } as never));
   for (const jobs of [original, copy]) await jobs.deployment.wait(6_000);
   const [ids, copiedIds] = [original, copy].map(({ calls }) => new Set(calls.map(({ id }) => id)));
   expect([ids!.size, copiedIds]).toEqual([2, ids]);

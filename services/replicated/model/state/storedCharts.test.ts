@@ -67,14 +67,6 @@ it('charts know the stored name of a renamed machine', () => {
   expect(chartsWith({ publicName: 'new' }).storedNames.get('new')).toBe('m');
 });
 
-it('charts have links if a nested or an earlier chart has one', () => {
-  const skeleton = { config: {}, actors: { inner: { config: {}, actors: {}, links: ['child'] } } };
-  expect([chartsWith().hasLinks, chartsWith({ skeleton }).with(setOf('b')).hasLinks]).toEqual([
-    false,
-    true,
-  ]);
-});
-
 describe('the key of an activity', () => {
   const chartWith = (skeleton: object) =>
     chartsWith({ skeleton: { config: {}, actors: {}, ...skeleton } }).machines.get('m')!;

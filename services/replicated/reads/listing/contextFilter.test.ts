@@ -90,11 +90,6 @@ describe('a filter on the context', () => {
     const where = { machine: 'm', context: { customer: 'ann' } };
     const lost = { ...where, context: { customer: undefined as never } };
     await expect(admin.forget({ where: lost })).rejects.toThrow('context.customer must be');
-    const query = (request: object) =>
-      connection.query({ ...request, context: undefined } as never);
-    await expect(actorAdmin({ ...connection, query }).forget({ where })).rejects.toThrow(
-      'earlier release',
-    );
     expect((await admin.forget({ where })).instances).toMatchObject([{ key: 'ann' }]);
   });
 });

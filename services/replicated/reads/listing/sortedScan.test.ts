@@ -130,15 +130,13 @@ it('keeps a page in order if a value changes between its queries', async () => {
 });
 
 it.each([{ orderBy: 'at' }, { range: { at: { gt: 1 } } }, { state: ['open'] }])(
-  'neither an earlier release nor a repair ignores %j',
+  'a repair refuses %j',
   async (options) => {
-    const { log, query, list, admin, keysOf } = await setUp([1, 2]);
+    const { admin, keysOf } = await setUp([1, 2]);
     await expect(admin.forget({ where: { machine: 'm', ...options } as never })).rejects.toThrow(
       RangeError,
     );
     expect(await keysOf({})).toBe('ab');
-    query.mockImplementation(async () => log.instances.query({ scan: 'list' } as never));
-    await expect(list(options)).rejects.toMatchObject({ code: 'RAFT_VERSION' });
   },
 );
 

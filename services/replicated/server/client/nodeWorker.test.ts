@@ -23,7 +23,6 @@ interface Process extends ActivityWorkerOptions {
   /** How long after its start the job `poison` kills the process, in ms. */
   readonly poisonMs?: number;
   /** Whether its heartbeats are those of release 0.5.0. */
-  readonly isOld?: boolean;
 }
 
 /** Starts one server. The attempts of a `job` hang, and those of a `payment` succeed. */
@@ -66,21 +65,13 @@ async function setUp(options: ActivityOptions = {}) {
     const { calls, machines } = codeOf(process, ({ input }) => {
       if (input === 'poison') clock.schedule(process.poisonMs!, kill);
     });
-    const omitted = process.isOld && { keys: undefined, takesOffers: undefined };
     const link: ActorConnection = {
       clock,
       query: () => never,
-      execute: (command) =>
-        state.isDead ? never : connection.execute({ ...(command as object), ...omitted } as never),
+      execute: (command) => (state.isDead ? never : connection.execute(command)),
       watch: (query) => connection.watch(query).then((it) => (state.isDead ? never : it)),
     };
-    const {
-      src: _src,
-      version: _version,
-      poisonMs: _poisonMs,
-      isOld: _isOld,
-      ...options
-    } = process;
+    const { src: _src, version: _version, poisonMs: _poisonMs, ...options } = process;
     const worker = startWorker(machines, link, { leaseMs, drainMs: 0, log: () => {}, ...options });
     await run(worker.ready);
     return { ...worker, calls, kill, state };
@@ -172,17 +163,16 @@ it('an activity that hangs leaves a slot to the others', async () => {
   expect(await byState()).toEqual({ busy: 9, over: 1 });
 });
 
-it.each<Process>([
-  { src: 'renamed' },
-  { version: 2 },
-  { src: 'renamed', isOld: true },
-  { version: 2, isOld: true },
-])('the leader runs what a worker with %j lacks', slow, async (process) => {
-  const { spawn, start, leader } = await setUp();
-  const worker = await spawn(process);
-  await start(['a']);
-  expect([leader.calls.length, worker.calls.length]).toEqual([1, 0]);
-});
+it.each<Process>([{ src: 'renamed' }, { version: 2 }])(
+  'the leader runs what a worker with %j lacks',
+  slow,
+  async (process) => {
+    const { spawn, start, leader } = await setUp();
+    const worker = await spawn(process);
+    await start(['a']);
+    expect([leader.calls.length, worker.calls.length]).toEqual([1, 0]);
+  },
+);
 
 it.each([1, 5])('a lost attempt that newer workers lack goes to the leader (%i)', async (max) => {
   const { spawn, start, wait, leader, byState } = await setUp({ interruptionsMax: max });
@@ -205,7 +195,7 @@ it('a report names the code that workers lack, and what attempts wait for', asyn
     inspected: [{ version: 1, lacks: ['job/work', 'payment/work'] }],
     waiting: [{ machine: 'job', activity: 'work', waitsFor: 'code', count: 2 }],
   });
-  expect((await spawn({ isOld: true })).calls).toMatchObject([{ input: 'a', attempt: 1 }]);
+  expect((await spawn()).calls).toMatchObject([{ input: 'a', attempt: 1 }]);
   expect(await report()).toMatchObject({ waiting: [{ waitsFor: 'turn', count: 1 }] });
 });
 

@@ -206,7 +206,7 @@ describe('with the OpenTelemetry SDK', () => {
     const cluster = stoppedLater(
       await createCluster({ servers: 3, stateMachine: onServers.machines, settings }),
     );
-    // A worker is ready once the log has feature level 6.
+    // A worker is ready once the log has reached the floor.
     const probe = startWorker(onWorker.machines, cluster, quiet);
     await probe.ready.then(() => probe.stop());
     const caller = await trace.getTracer('test').startActiveSpan('request', async (span) => {

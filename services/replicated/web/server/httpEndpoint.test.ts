@@ -4,7 +4,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
 import type { HttpExchange } from '../../../platform/operations/http/httpExchange.js';
-import { level7MissingMessage } from '../../model/state/instanceCommand.js';
 import { decodeEvent } from '../parseRequest.js';
 import { createEndpoint } from '../webHandler.js';
 import { InstanceAccess } from './access.js';
@@ -424,16 +423,10 @@ describe('the events of a request', () => {
   it.each([
     [{ outcomes: [] }, 'send', { outcome: 'notDone' }],
     [{ outcomes: [] }, 'read', { outcome: 'unknown' }],
-    [{ error: 'secret', reason: 'unsupported' }, '', { code: 'RAFT_VERSION' }],
     [
       { error: 'secret', reason: 'overloaded' },
       '',
       { code: 'RAFT_OVERLOADED', message: 'm/k rejected the request', reason: 'overloaded' },
-    ],
-    [
-      { error: level7MissingMessage('a reply'), reason: 'unsupported' },
-      '',
-      { code: 'RAFT_VERSION', message: expect.stringContaining('level 7') },
     ],
     [new RaftError('RAFT_TIMEOUT', 'unknown', 'no response'), '', { outcome: 'unknown' }],
     [{ error: 'for onError', reason: 'unknownMachine' }, '', { message: 'for onError' }],

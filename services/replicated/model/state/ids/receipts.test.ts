@@ -298,12 +298,12 @@ describe('the task that expires ids', () => {
     expect([receipts.count, receipts.isFull]).toEqual([2, false]);
   });
 
-  it.each([0, 1_000])('does nothing after a stop at %i ms, or below feature level 7', (ms) => {
+  it.each([0, 1_000])('does nothing after a stop at %i ms', (ms) => {
     const { clock, task, end, pending } = lead(1e7);
     clock.advance(ms);
     task.stop();
     end();
-    expect([clock.timers, pending, lead(1e7, 1e9, 6).clock.timers]).toEqual([0, [], 0]);
+    expect([clock.timers, pending]).toEqual([0, []]);
   });
 });
 

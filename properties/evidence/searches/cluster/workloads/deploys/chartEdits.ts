@@ -270,7 +270,8 @@ export function chartEditWorkload(dice: Dice): Workload {
     const ids = dice.subset(cluster.processes.length, cluster.processes.length, cluster.processes);
     const admin = actorAdmin(connection);
     const logicOf = (key: string) => first.actor(connection, key === 'extra' ? key : 'order', key);
-    const statusOf = (id: number) => cluster.started[id]!.servers[0]!.versions(Infinity);
+    const statusOf = (id: number) =>
+      cluster.started[id]!.servers[0]!.stateReports.versions(Infinity);
     let count = 0;
     const serve = async () => {
       const { snapshot } = await logicOf('counter').execute({ type: 'count' });

@@ -266,7 +266,7 @@ export function chartWorkload(dice: Dice): Workload {
         await install();
         await until(
           world,
-          () => world.cluster.leaderOf().server.versions(0).active === 2,
+          () => world.cluster.leaderOf().server.stateReports.versions(0).active === 2,
           'version 2 is active',
         );
       }
