@@ -34,7 +34,11 @@ export interface LogAhead<C> {
   term(): number;
   /** Whether the group has other members. */
   hasPeers(): boolean;
-  /** The lowest feature level of this server and of the members that have connected to it. */
+  /**
+   * The level at which a state machine that has applied nothing may start: the lowest of this
+   * server and of the members that have connected to it. If the log has commands to apply, as
+   * after a restart, the group is not new, and the other members count too.
+   */
   lowestKnownLevel(): number;
   /** Asks all members for their versions. Calls `done` once, asynchronously. */
   pollVersions(done: (versions: VersionsByServer) => void): void;

@@ -5,7 +5,12 @@
 
 import { toEntries } from '../../machines/rules/leading.js';
 import type { ServerContext } from '../../machines/state/context.js';
-import type { Entry, ProposedEntry, ServerId } from '../../machines/state/entry.js';
+import {
+  type Entry,
+  isCommandKind,
+  type ProposedEntry,
+  type ServerId,
+} from '../../machines/state/entry.js';
 import { Applier, entryOverheadBytes } from '../applying/applier.js';
 import { decisionEntry, isDecision, type LogAhead } from '../applying/logAhead.js';
 import { FeatureLevels } from '../membership/featureLevels.js';
@@ -88,7 +93,11 @@ export class LookAhead {
       commitIndex: () => server.commitIndex,
       term: () => server.term,
       hasPeers: this.#options.hasPeers,
-      lowestKnownLevel: () => server.featureLevels.lowestAssuming(Number.POSITIVE_INFINITY),
+      lowestKnownLevel: () => {
+        for (let index = server.lastApplied + 1; index <= server.lastIndex; index++)
+          if (isCommandKind(entryAt(index)?.kind ?? 'command')) return server.featureLevels.lowest;
+        return server.featureLevels.lowestAssuming(Number.POSITIVE_INFINITY);
+      },
       whenAwake: this.#options.whenAwake,
       pollVersions: this.#options.pollVersions,
       handOver: (to) => {
