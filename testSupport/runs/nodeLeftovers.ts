@@ -51,7 +51,6 @@ const ofRequests: FieldsByClass = {
   SnapshotFiles: '#handles',
   TcpConnection: '#isFlushScheduled #isTickBudgetSpent',
   TcpForwardReceiver: '#capacityCallbacks',
-  TcpForwardStream: '#heldRequests #heldCancellations',
   UnauthenticatedSockets: '#sockets',
   WalCompaction: '#isRemoving',
   WalStore: '#isBusy',
@@ -70,9 +69,8 @@ const ofRequests: FieldsByClass = {
   TransactionBatcher: '#queues',
   // ---- replicated actors
   Decisions: '#isPolling',
-  Deployment: '#isCheckScheduled',
+  Deployment: '#checkTimer',
   Evaluator: '#records',
-  Instances: '#intercept',
   OutcomeBatcher: '#outcomes #listeners #length',
   OutgoingMessages: '#messages',
   ReloadingServer: '#commands',

@@ -69,14 +69,16 @@ export function addAdminPortOptions(serve: Command, addressHelp: string): void {
   serve.hook('preAction', () => {
     for (const admin of options) {
       const redisFlag = admin.long!.replace('admin', 'redis');
-      const redis = serve.options.find(({ long }) => long === redisFlag)!;
-      if (serve.getOptionValue('machines') === undefined) {
+      // `mapreduce serve` has no such option, since it never hosts the store.
+      const redis = serve.options.find(({ long }) => long === redisFlag);
+      if (redis !== undefined && serve.getOptionValue('machines') === undefined) {
         refuseOption(serve, admin, redis, 'the store');
         continue;
       }
-      refuseOption(serve, redis, admin, 'replicated actors');
-      const value: unknown = serve.getOptionValue(admin.attributeName());
-      if (value !== undefined) serve.setOptionValue(redis.attributeName(), value);
+      if (redis !== undefined) refuseOption(serve, redis, admin, 'replicated actors');
+      const name = admin.attributeName();
+      const value: unknown = serve.getOptionValue(name);
+      if (value !== undefined) serve.setOptionValue(name.replace('admin', 'redis'), value);
     }
   });
 }

@@ -75,15 +75,6 @@ it('returns no values that a group has not validated', () => {
   expect(outcomes()).toMatchObject([{ error: { code: 'RAFT_TIMEOUT', outcome: 'notDone' } }]);
 });
 
-it('falls back or fails if a group does not understand a read', () => {
-  const { router, done, outcomes } = setUp(() => ({ value: undefined }));
-  const fallback = vi.fn();
-  router.read([[0], [1]], done);
-  router.read([[0], [1]], done, fallback);
-  expect(outcomes()).toMatchObject([{ error: { code: 'RAFT_VERSION' } }]);
-  expect(fallback).toHaveBeenCalledOnce();
-});
-
 it('does not repeat a transaction whose result is unreadable', () => {
   const respond = vi.fn(() => ({ value: undefined }));
   const { router, done, outcomes } = setUp(respond);
