@@ -44,7 +44,7 @@ export async function runDevModule(file: string, options: DevOptions): Promise<v
       serving = serving.then((server) => serve(module, options, order, server));
     });
     const files = loadedFiles();
-    definitionOf(module.machines).releases.editedAtMs = lastSavedMs(files);
+    definitionOf(module.machines).codeVersions.editedAtMs = lastSavedMs(files);
     report({ type: 'loaded', files });
   } catch (error) {
     const { message, cause } = error as Error;

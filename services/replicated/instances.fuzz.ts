@@ -18,7 +18,7 @@ import { Instances } from './instances.js';
 import { shardOf } from './log/sharding/shardsOfRequest.js';
 import { parseState } from './model/packing/packedState.js';
 import { reasonOfText } from './model/rejectionTexts.js';
-import { encodeRelease, semanticsUpgradeCommand } from './model/semanticsVersions.js';
+import { encodeVersions, semanticsUpgradeCommand } from './model/semanticsVersions.js';
 import { toStored } from './model/state/commandCodec.js';
 import { firesAtMs, type Instance } from './model/state/instance.js';
 import { type InstanceUpdate } from './reads/changes/watchable.js';
@@ -68,7 +68,7 @@ function commandSource(
     dice.oneIn(8) ? dice.pick([other, badKey]) : dice.pick(keys);
   const order = (depth = 0): Order => {
     const type = drawName(0);
-    const rulesMin = { burn: 5, tell: 4, insist: 4, visit: depth ? 7 : 4, ask: depth ? 7 : 1 }[
+    const levelMin = { burn: 5, tell: 4, insist: 4, visit: depth ? 7 : 4, ask: depth ? 7 : 1 }[
       type
     ];
     const isNesting = ['later', 'tell', 'insist', 'visit'].includes(type);
@@ -80,7 +80,7 @@ function commandSource(
       (type === 'hire' && !hasLinks) ||
       (type === '*' && depth > 0) ||
       (isNesting && depth > 2);
-    if (server.store.semanticsLevel < (rulesMin ?? 1) || isExcluded) return order(depth);
+    if (server.store.semanticsLevel < (levelMin ?? 1) || isExcluded) return order(depth);
     const ms =
       { burn: dice.pick([25, log.hasSeals ? 160 : 501, 501]), later: dice.pick([0, 1, 2, 4, 9]) }[
         type
@@ -228,7 +228,7 @@ function commandSource(
 }
 
 /** Reduces a result to the form that the model predicts. */
-function essenceOf(result: any, rules: number): unknown {
+function essenceOf(result: any, level: number): unknown {
   const {
     message,
     error = message,
@@ -238,9 +238,9 @@ function essenceOf(result: any, rules: number): unknown {
     outcome,
     remaining = '',
   } = result ?? {};
-  const each = (items: unknown[]): unknown[] => items.map((it) => essenceOf(it, rules));
+  const each = (items: unknown[]): unknown[] => items.map((it) => essenceOf(it, level));
   if (error !== undefined)
-    return rules < 7 || !(reason ?? message) ? reasonOfText(error) : (reason ?? 'threw');
+    return level < 7 || !(reason ?? message) ? reasonOfText(error) : (reason ?? 'threw');
   if (outcomes)
     return {
       outcomes: each(outcomes),
@@ -288,13 +288,13 @@ function checkClerk(stored: Instance, clerk: Clerk, seen: InstanceUpdate): void 
 function checkView(
   command: any,
   result: any,
-  rules: number,
+  level: number,
   updates: readonly InstanceUpdate[],
 ): void {
   const { snapshot, version, outcomes } = result ?? {};
   if ((!snapshot && !outcomes) || command.key === badKey) return;
   const { state } = updates.findLast((it) => it.version <= version)!;
-  const shown = command.omitsState && rules >= 7 ? undefined : state;
+  const shown = command.omitsState && level >= 7 ? undefined : state;
   checkEqual(
     'the state in a result',
     [snapshot?.value, snapshot?.context],
@@ -318,14 +318,14 @@ function followWithModel(server: LogReader): LogReader['onEntry'] {
     server.store.outbox.messages().map(({ from, to }) => `${from} ${to}`);
   return (entry, apply) => {
     if (entry.kind === 'decision') return apply();
-    const [{ command }, { rules }] = [entry, model];
+    const [{ command }, { rules: level }] = [entry, model];
     const [expected, result]: any[] = [model.apply(entry, channels()), apply()];
-    checkEqual(`the result of entry ${entry.index}`, essenceOf(result, rules), expected);
+    checkEqual(`the result of entry ${entry.index}`, essenceOf(result, level), expected);
     const hasThrown = result instanceof Error;
     if (hasThrown || result?.error)
-      checkEqual('whether a rejection is thrown', hasThrown, !command.why || rules < 7);
+      checkEqual('whether a rejection is thrown', hasThrown, !command.why || level < 7);
     for (const [n, call] of (command?.commands ?? [command]).entries())
-      checkView(call, result?.results?.[n] ?? result, rules, updates.get(call?.key)!);
+      checkView(call, result?.results?.[n] ?? result, level, updates.get(call?.key)!);
     for (const key of keys) {
       const [stored, clerk, seen] = [
         server.store.get(`m/${key}`),
@@ -409,12 +409,12 @@ function timeOut(ms: number): void {
 }
 
 function playLog(dice: Dice, hasSeals: boolean): void {
-  const [log, firstRules] = [
+  const [log, firstLevel] = [
     new SharedLog(),
     dice.pick([...semanticsLevels, ...inboxLevels, ...(hasSeals ? [5, 5] : [7, 7, 8, 9, 10, 10])]),
   ];
   log.hasSeals = hasSeals;
-  const hasLinks = firstRules >= 7;
+  const hasLinks = firstLevel >= 7;
   const options = {
     history: { m: { entries: 1_000 } },
     create: { m: true },
@@ -445,15 +445,15 @@ function playLog(dice: Dice, hasSeals: boolean): void {
       digests.set(entry.index, digest);
     };
   }
-  const adopt = (rules: number): void =>
+  const adopt = (level: number): void =>
     log.append(
       toStored(
-        rules < floorLevel
-          ? { kind: 'upgrade', release: encodeRelease({ release: 0, rules }) || 1 }
-          : semanticsUpgradeCommand({ semanticsLevel: 1 }, rules)!,
+        level < floorLevel
+          ? { kind: 'upgrade', release: encodeVersions({ release: 0, rules: level }) || 1 }
+          : semanticsUpgradeCommand({ semanticsLevel: 1 }, level)!,
       ),
     );
-  adopt(firstRules);
+  adopt(firstLevel);
   log.settle(dice, servers, false);
   const nextCommand = commandSource(dice, log, servers[0], hasLinks);
   for (let count = 0; count < (hasSeals ? 20 : 50); count++) {
@@ -461,14 +461,14 @@ function playLog(dice: Dice, hasSeals: boolean): void {
     const command = nextCommand();
     log.append(command, command && dice.oneIn(15) ? 'dropped' : 'command');
     if (dice.oneIn(hasSeals ? 20 : 60))
-      adopt(dice.pick(firstRules < 8 ? semanticsLevels : inboxLevels));
+      adopt(dice.pick(firstLevel < 8 ? semanticsLevels : inboxLevels));
     if (dice.oneIn(hasSeals ? 2 : 5)) continue;
     log.settle(dice, servers, true);
     if (dice.oneIn(25)) servers[1]?.instances.restore(servers[0].instances.snapshot());
   }
   log.settle(dice, servers, false);
   checkEqual('a fault in the bookkeeping', checkBookkeeping(servers[0].store), undefined);
-  if (hasSeals && (firstRules < 6 || dice.oneIn(4)))
+  if (hasSeals && (firstLevel < 6 || dice.oneIn(4)))
     checkReplay(log, serversOf('!', ['s3'])[0]!, digests, dice.oneIn(2));
 }
 

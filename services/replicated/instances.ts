@@ -175,7 +175,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   failures(): Failures {
-    return listFailures(this.#context.store, this.#state.options.releases.newest);
+    return listFailures(this.#context.store, this.#state.options.codeVersions.newest);
   }
 
   machineOverviews(): readonly MachineOverview[] {

@@ -24,14 +24,17 @@ async function twoOfThree() {
     const states: ReturnType<typeof machines>[] = [];
     const servers = members.map((member) => {
       const transport = Object.assign(network.transport(member.id), { featureLevels });
-      const stateMachine: any = (...args: any[]) => (states[0] = (machines as any)(...args));
+      const stateMachine: any = (...args: any[]) => {
+        states.push((machines as any)(...args));
+        return states.at(-1);
+      };
       return createServer({ ...member, stateMachine, transport });
     });
     const stop = () => Promise.all(servers.map((server) => server.stop()));
     onTestFinished(async () => void (await stop()));
     await Promise.all(servers.map((server) => server.start()));
     await machines.actor(servers[1] as any, 'machine', 'k').execute({ type: 'go' });
-    const logged = states[0]!.stateReports!.loggedFeatureLevel!(0);
+    const logged = Math.max(...states.map((it) => it.stateReports!.loggedFeatureLevel!(0)));
     await stop();
     return logged;
   };

@@ -61,7 +61,7 @@ function decodeQuery(request: WireQuery): Query {
 /** Throws unless an event would create the instance, so that its initial state stands for it. */
 function assertCreatable(views: InstanceViews, address: string): void {
   if (views.store.receipts.isKeyUsed(address)) throw usedKeyRejection(address);
-  if (!views.release().explicitMachines?.has(parseAddress(address).machine)) return;
+  if (!views.versionCode().explicitMachines?.has(parseAddress(address).machine)) return;
   const remedy = 'call start() first, or use find(), which returns undefined';
   throw new Rejection('missing', `${address} does not exist; ${remedy}`);
 }

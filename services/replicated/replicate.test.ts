@@ -132,7 +132,7 @@ describe('the options', () => {
 
   it('may reach their limits, and an empty list builds no index', () => {
     const options = { stepTimeoutMs: 3_600_000, indexes: { a: 'abcdefgh'.split(''), b: [] } };
-    const { indexes } = definitionOf(replicate(charts, options)).releases.newest;
+    const { indexes } = definitionOf(replicate(charts, options)).codeVersions.newest;
     expect([...indexes!.keys()]).toEqual(['a']);
   });
 

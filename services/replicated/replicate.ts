@@ -75,13 +75,13 @@ import { now } from './sandbox/stepContext.js';
 import { activitiesByKey, chartSetOf } from './step/adapting/skeleton.js';
 import { HostedMachine } from './step/evaluation/hostedMachine.js';
 import {
-  type MachineRelease,
+  CodeVersions,
   type Migrations,
   type PayloadMigrations,
   publicAddressOf,
   publicNameOf,
-  Releases,
   storedNameOf,
+  type VersionCode,
 } from './step/machineVersions.js';
 import { type Finding, NotReplicable } from './step/validation/notReplicable.js';
 import {
@@ -244,7 +244,7 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
   readonly isMigrating?: true;
 }
 
-type WorkerSettings = Omit<GroupWorkerOptions, 'releases' | 'logicByKey' | 'onAttemptEnded'>;
+type WorkerSettings = Omit<GroupWorkerOptions, 'codeVersions' | 'logicByKey' | 'onAttemptEnded'>;
 
 /**
  * Creates the Raft state machine. `Defaulted` names the machines whose `start` needs no input,
@@ -264,7 +264,7 @@ export interface Replicated<Ms extends MachinesByName, Defaulted extends keyof M
   /** Returns the shard of an instance. */
   shardOf(machine: keyof Ms & string, key: string): number;
   /** @internal This version's migrations. */
-  readonly release: Migrations;
+  readonly versionCode: Migrations;
   /** @internal Returns the name that commands use for a machine; see `storedAs`. */
   storedNameOf(machine: string): string;
   /** @internal Starts a worker in the copy of raftchart that has defined the activities. */
@@ -324,7 +324,7 @@ const finalKeptMsDefault = 60 * 60 * 1_000;
 export interface Definition {
   readonly machines: MachinesByName;
   readonly options: ReplicateOptions<any>;
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
 }
 
 /** The symbol is registered, because a command may load a module that has its own raftchart. */
@@ -405,13 +405,14 @@ export function replicate(
   assertIntegerInRange('idKeptMs', idKeptMs, receiptLimits.keptMsMin, Number.MAX_SAFE_INTEGER);
   const { history: historyByName = {} } = options;
   if (historyByName !== false) validateHistory(historyByName, Object.keys(machines));
-  const earlier = options.before === undefined ? [] : definitionOf(options.before).releases.all();
-  const newest = createRelease(machines, options, earlier[0]);
-  const releases = new Releases([newest, ...earlier]);
+  const earlier =
+    options.before === undefined ? [] : definitionOf(options.before).codeVersions.all();
+  const newest = createVersionCode(machines, options, earlier[0]);
+  const codeVersions = new CodeVersions([newest, ...earlier]);
   const history =
     historyByName &&
     withNames(historyByName as HistoryByMachine, (name) => storedNameOf(newest, name));
-  const instancesOptions = { releases, idKeptMs, rewriteHistoryBeforeMs };
+  const instancesOptions = { codeVersions, idKeptMs, rewriteHistoryBeforeMs };
   const createInterrupter = Reflect.get(options, interrupterOption) as
     | ((id?: ServerId) => Interrupter)
     | undefined;
@@ -439,10 +440,10 @@ export function replicate(
   });
   let outlines: readonly (readonly [string, ChartOutline])[] | undefined;
   const chartsOf = (name: string | undefined): readonly ChartOutline[] => {
-    outlines ??= releases
+    outlines ??= codeVersions
       .all()
-      .flatMap((release) =>
-        [...release.machines].map(
+      .flatMap((versionCode) =>
+        [...versionCode.machines].map(
           ([storedName, { chart }]) => [storedName, outlineOf(chart.original.root)] as const,
         ),
       );
@@ -463,10 +464,10 @@ export function replicate(
     diagnostics.onWarning = onWarning;
     return new GroupWorker({
       ...settings,
-      logicByKey: activitiesByKey(releases),
+      logicByKey: activitiesByKey(codeVersions),
       charts: chartSetOf(newest).id,
       texts: activityTextsOf(newest),
-      releases,
+      codeVersions,
       onActionError,
       onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
     });
@@ -478,7 +479,7 @@ export function replicate(
   };
   const members = {
     storedNameOf: (name: string) => storedNameOf(newest, name),
-    release: newest,
+    versionCode: newest,
     createWorker,
     actor,
     upgrade,
@@ -489,15 +490,15 @@ export function replicate(
     ...sharding,
   };
   const replicated = Object.assign(create, members) as unknown as Replicated<any>;
-  const definition: Definition = { machines, options, releases };
+  const definition: Definition = { machines, options, codeVersions };
   return Object.defineProperty(replicated, definitionKey, { value: definition });
 }
 
-function createRelease(
+function createVersionCode(
   machines: MachinesByName,
   options: ReplicateOptions<MachinesByName>,
-  earlier: MachineRelease | undefined,
-): MachineRelease {
+  earlier: VersionCode | undefined,
+): VersionCode {
   const { version = 1, traps, migrate, effects, autoUpgrade } = options;
   const { stepTimeoutMs = limits.stepTimeoutMs } = options;
   if (stepTimeoutMs !== Number.POSITIVE_INFINITY)
@@ -571,7 +572,7 @@ function retentionOf(
   option: ReplicateOptions<MachinesByName>['finalKeptMs'] = finalKeptMsDefault,
   names: readonly string[],
   storedNames: ReadonlyMap<string, string>,
-): MachineRelease['finalKeptMs'] {
+): VersionCode['finalKeptMs'] {
   if (typeof option !== 'object' || option === null) {
     assertIntegerInRange('finalKeptMs', option, 0, limits.delayMsMax);
     return () => option;

@@ -28,7 +28,7 @@ const retentionMutants = [
     'feed-ignores-its-readers',
     'A leader drops the removals that a connected reader has yet to read.',
     [connectedReaderLaw],
-    ['leader/feedRetention.ts', 'Math.min(version, since', 'Math.max(version, since'],
+    ['leader/feedRetention.ts', 'Math.min(revision, since', 'Math.max(revision, since'],
   ),
   mutant(
     'feed-waits-for-stuck-reader',

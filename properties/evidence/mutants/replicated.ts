@@ -52,7 +52,7 @@ const peerMutants: readonly Mutant[] = [
     ['Watchers Stay Current'],
     [
       'instanceParts/shardHandler.ts',
-      'watchers.recent.addArrival({ ...arrival, version: store.version });',
+      'watchers.recent.addArrival({ ...arrival, version: store.revision });',
       '',
     ],
   ),
@@ -176,8 +176,8 @@ const clusterMutants: readonly Mutant[] = [
     ['Bookkeeping Matches the Instances'],
     [
       'model/state/instanceStore.ts',
-      'this.#version++;\n    this.#timerQueue',
-      'this.#version++;\n    if (!instance.timers[0]?.event) this.#timerQueue',
+      'this.#revision++;\n    this.#timerQueue',
+      'this.#revision++;\n    if (!instance.timers[0]?.event) this.#timerQueue',
     ],
   ),
   mutant(

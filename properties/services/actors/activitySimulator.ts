@@ -15,8 +15,8 @@ import {
   type ProgressCall,
 } from '../../../services/replicated/step/activity.js';
 import {
-  type MachineRelease,
   publicAddressOf,
+  type VersionCode,
 } from '../../../services/replicated/step/machineVersions.js';
 import type { ActivityFault } from '../../../sim/groups/groupsSchedule.js';
 import { draw, purposes, textHash } from '../../../sim/random.js';
@@ -92,7 +92,7 @@ export class ActivitySimulator {
   }
 
   /** Runs an attempt. Returns false for a callback or an observable that has no model. */
-  run(offered: OfferedAttempt, group: string, release: MachineRelease): boolean {
+  run(offered: OfferedAttempt, group: string, versionCode: VersionCode): boolean {
     const { models, nowMs } = this.#options;
     const { call, logic, clock, done, pending } = offered;
     const activity = activityNameOf(offered);
@@ -117,7 +117,7 @@ export class ActivitySimulator {
       ...(worker && { worker }),
       ...(call.checkpoint !== undefined && { checkpoint: call.checkpoint }),
       activity,
-      ...publicAddressOf(release, pending.instance.address),
+      ...publicAddressOf(versionCode, pending.instance.address),
       group,
     };
     const at = nowMs() + this.idleMs();

@@ -6,8 +6,8 @@ import { pack } from '../../../services/replicated/model/packing/pack.js';
 import { toStored } from '../../../services/replicated/model/state/commandCodec.js';
 import type { ActorCommand, Replicated } from '../../../services/replicated/replicate.js';
 import {
-  type MachineRelease,
   storedNameOf,
+  type VersionCode,
 } from '../../../services/replicated/step/machineVersions.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import type { ActivityFault, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
@@ -34,7 +34,7 @@ type Command = (ActorCommand<any> & CallFields) | StartCommand;
 
 export interface ActorScheduleOptions {
   readonly machines: Replicated<any>;
-  readonly release: MachineRelease;
+  readonly versionCode: VersionCode;
   readonly command: fc.Arbitrary<Command>;
   readonly activityNames: readonly string[];
   readonly groupCount: number;
@@ -82,7 +82,7 @@ export function activityFaults(
 export function actorSchedules(
   options: ActorScheduleOptions,
 ): fc.Arbitrary<GroupsSchedule<readonly unknown[]>> {
-  const { machines, release, command, groupCount, servers, faults, settleMs } = options;
+  const { machines, versionCode, command, groupCount, servers, faults, settleMs } = options;
   const samples = fc.sample(fc.noBias(command), { seed: 1, numRuns: 64 });
   const cluster = clusterFaults({
     groups: Array.from({ length: groupCount }, (_, n) => `g${n + 1}`),
@@ -115,7 +115,7 @@ export function actorSchedules(
         if (item.burstRank >= bursts.share || !firstOfBursts.has(name))
           firstOfBursts.set(name, item);
         const { time, client } = firstOfBursts.get(name)!;
-        const encoded = encodeCommand(item.command, release);
+        const encoded = encodeCommand(item.command, versionCode);
         return { at: atOf(time), client: client % bursts.clientCount, command: [encoded] };
       });
     };
@@ -134,12 +134,15 @@ export function actorSchedules(
   });
 }
 
-function encodeCommand(command: Command, release: MachineRelease): object {
+function encodeCommand(command: Command, versionCode: VersionCode): object {
   const { key, start, create } = command;
-  const [machine, event] = [storedNameOf(release, command.machine), pack(command.event, 'event')];
-  if (!start && create !== false) return { machine, key, event, release: release.version };
+  const [machine, event] = [
+    storedNameOf(versionCode, command.machine),
+    pack(command.event, 'event'),
+  ];
+  if (!start && create !== false) return { machine, key, event, versionCode: versionCode.version };
   const input = start?.input === undefined ? {} : { input: pack(start.input, 'input') };
   const events = start && command.event === undefined ? [] : [event];
-  const fields = { events, start: start ? input : false, release: release.version };
+  const fields = { events, start: start ? input : false, versionCode: versionCode.version };
   return toStored({ kind: 'send', machine, key, ...fields });
 }

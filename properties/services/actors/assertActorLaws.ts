@@ -29,8 +29,8 @@ import type {
   Replicated,
 } from '../../../services/replicated/replicate.js';
 import {
-  type MachineRelease,
   publicNameOf,
+  type VersionCode,
 } from '../../../services/replicated/step/machineVersions.js';
 import { linkedMachinesOf } from '../../../services/replicated/step/validation/validateMachine.js';
 import { filmGroups } from '../../../sim/analysis/runRecording.js';
@@ -164,16 +164,16 @@ export function searchActors<Ms extends MachinesByName>(
     throw new RangeError(`settleMs: ${settleMs} is not a number from 1,000 to 100,000`);
   if (typeof machines?.shardOf !== 'function')
     throw new TypeError('machines must be the result of replicate');
-  const release = (machines() as never as Searchable)[attachSearch]({}).release();
-  const coverage = ChartCoverage.ofRelease(release);
+  const versionCode = (machines() as never as Searchable)[attachSearch]({}).versionCode();
+  const coverage = ChartCoverage.ofVersionCode(versionCode);
   const roots = new Map(
-    [...release.machines].map(([id, { chart }]) => [
-      publicNameOf(release, id),
+    [...versionCode.machines].map(([id, { chart }]) => [
+      publicNameOf(versionCode, id),
       chart.original.root,
     ]),
   );
   const samples = fc.sample(command as fc.Arbitrary<any>, { seed: 1, numRuns: 200 });
-  assertWorkflowsStart(release, samples);
+  assertWorkflowsStart(versionCode, samples);
   for (const { machine, event } of samples) {
     const root = roots.get(machine);
     if (
@@ -191,7 +191,7 @@ export function searchActors<Ms extends MachinesByName>(
   doubts.assertNone();
   const schedules = actorSchedules({
     machines,
-    release,
+    versionCode,
     command,
     activityNames: Object.keys(search.activities ?? {}),
     groupCount: groups,
@@ -212,13 +212,13 @@ export function searchActors<Ms extends MachinesByName>(
 
 /** Throws if the commands never start a workflow, since every run would pass without testing it. */
 function assertWorkflowsStart(
-  release: MachineRelease,
+  versionCode: VersionCode,
   samples: readonly (CallFields & { readonly machine: string })[],
 ): void {
-  const charts = [...release.machines.values()].map(({ chart }) => chart.original);
+  const charts = [...versionCode.machines.values()].map(({ chart }) => chart.original);
   const children = new Set(charts.flatMap((chart) => [...linkedMachinesOf(chart)]));
-  for (const [storedName, cause] of release.explicitMachines ?? []) {
-    const name = publicNameOf(release, storedName);
+  for (const [storedName, cause] of versionCode.explicitMachines ?? []) {
+    const name = publicNameOf(versionCode, storedName);
     const commands = samples.filter(({ machine }) => machine === name);
     if (cause === 'option' || children.has(name) || commands.length === 0) continue;
     if (commands.some(({ start }) => start !== undefined)) continue;
@@ -356,7 +356,7 @@ export function runCase<T>(
       const { group, id, execute } = server;
       const machine = machines(id, { isSimulated: true });
       const views: InstanceViews = (machine as never as Searchable)[attachSearch]({
-        intercept: (attempt) => activities.run(attempt, group, views.release()),
+        intercept: (attempt) => activities.run(attempt, group, views.versionCode()),
         onTransitions: coverage && ((transitions) => coverage.onTransitions(transitions)),
       });
       const isFirst = group === schedule.groups[0];
@@ -369,11 +369,11 @@ export function runCase<T>(
       activities.timeline = context.tracer.timeline;
       const machine = machines(undefined, { isSimulated: true }) as AnyShardable;
       const { workers: count = 0 } = search;
-      const release = (machine as never as Searchable)[attachSearch]().release();
+      const versionCode = (machine as never as Searchable)[attachSearch]().versionCode();
       if (count > 0) {
         const faultsEndMs = schedule.load.reduce((ms, { at }) => Math.max(ms, at), 0);
         const intercept = (attempt: OfferedAttempt, group: string) =>
-          activities.run(attempt, group, release);
+          activities.run(attempt, group, versionCode);
         context.clock.schedule(0, () =>
           startWorkers({ machines, count, seed, faultsEndMs, intercept }, context),
         );
@@ -381,7 +381,7 @@ export function runCase<T>(
       const clients = clientOptionsOf(schedule, seed);
       const workload = new MachineWorkload({ machine, model: undefined, ...clients }, context);
       activities.idleMs = () => workload.idleMsBefore(clock.nowMs);
-      observer.readReplies = replyReader(workload, release);
+      observer.readReplies = replyReader(workload, versionCode);
       return workload;
     },
     laws: [...perGroupLaws, snapshotSituations],

@@ -5,8 +5,8 @@ import { lineageOf } from '../../../machines/xstate/stateNodes.js';
 import { childLogicsOf, isMachine } from '../../../services/replicated/model/packing/childLogic.js';
 import { hostLogic } from '../../../services/replicated/step/evaluation/hostedLogic.js';
 import {
-  type MachineRelease,
   publicNameOf,
+  type VersionCode,
 } from '../../../services/replicated/step/machineVersions.js';
 
 /** The parts of the charts that no run reached. Nothing behind them has been tested. */
@@ -34,11 +34,11 @@ export class ChartCoverage {
     for (const { id, name, machine } of charts) this.#roots.set(id, this.#add(machine, name));
   }
 
-  static ofRelease(release: MachineRelease): ChartCoverage {
+  static ofVersionCode(versionCode: VersionCode): ChartCoverage {
     return new ChartCoverage(
-      [...release.machines].map(([id, { chart }]) => ({
+      [...versionCode.machines].map(([id, { chart }]) => ({
         id,
-        name: publicNameOf(release, id),
+        name: publicNameOf(versionCode, id),
         machine: chart.original,
       })),
       (machine) => (hostLogic(machine) as { readonly machine: AnyStateMachine }).machine,

@@ -129,11 +129,11 @@ export class InstanceObserver implements ActorsState {
 /** Returns an instance whose snapshot is built on first use, since most are never read. */
 function listedOf(instance: Instance, views: InstanceViews): ListedInstance<MachinesByName> {
   const { machine, key } = parseAddress(instance.address);
-  const { machines } = views.release();
+  const { machines } = views.versionCode();
   const { original } = machines.get(machine)!.chart;
   let snapshot: ListedInstance<MachinesByName>['snapshot'] | undefined;
   return {
-    machine: publicNameOf(views.release(), machine),
+    machine: publicNameOf(views.versionCode(), machine),
     key,
     get snapshot() {
       return (snapshot ??= forConditions(

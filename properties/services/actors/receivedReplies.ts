@@ -2,8 +2,8 @@
 import type { AnyEventObject } from 'xstate';
 import { copyPacked, unpack } from '../../../services/replicated/model/packing/pack.js';
 import {
-  type MachineRelease,
   publicNameOf,
+  type VersionCode,
 } from '../../../services/replicated/step/machineVersions.js';
 import type { MachineWorkload } from '../shards/machineWorkload.js';
 
@@ -20,7 +20,7 @@ export interface ReceivedReply {
 /** Returns a function that lists the replies in a growing history, in order of arrival. */
 export function replyReader(
   workload: Pick<MachineWorkload, 'history' | 'idleMsBefore'>,
-  release: MachineRelease,
+  versionCode: VersionCode,
 ): () => readonly ReceivedReply[] {
   const replies: ReceivedReply[] = [];
   const seen = new Set<object>();
@@ -34,7 +34,7 @@ export function replyReader(
       const { replyJson } = result.outcomes?.[0] ?? result;
       if (replyJson === undefined) continue;
       replies.push({
-        machine: publicNameOf(release, command.machine),
+        machine: publicNameOf(versionCode, command.machine),
         key: command.key,
         event: unpack(copyPacked(command.events?.[0] ?? command.event), 'event') as AnyEventObject,
         reply: unpack(JSON.parse(replyJson), 'reply'),

@@ -43,8 +43,8 @@ export class Catalog {
   readonly machines: InspectReplies['charts']['machines'];
   readonly #storedNames: ReadonlyMap<string, string>;
 
-  constructor({ release, machines }: InspectReplies['charts']) {
-    this.release = release;
+  constructor({ release: machinesVersion, machines }: InspectReplies['charts']) {
+    this.release = machinesVersion;
     this.machines = machines;
     this.#storedNames = new Map(machines.map(({ name, storedName }) => [name, storedName]));
   }

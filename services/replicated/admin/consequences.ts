@@ -12,7 +12,7 @@ import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
 import { accessText, initialFieldsOf, lackedFields } from '../step/adapting/contextFields.js';
 import { withActivityActors } from '../step/evaluation/actorSystem.js';
 import { childLogic, type HostedChart, type HostedLogic } from '../step/evaluation/hostedLogic.js';
-import { type MachineRelease, publicAddressOf } from '../step/machineVersions.js';
+import { publicAddressOf, type VersionCode } from '../step/machineVersions.js';
 import { isMessageEvent } from '../step/messages/encodeMessage.js';
 import { type ChartComparison, chartFindingsOf, nameOf, timerText } from './chartFindings.js';
 
@@ -64,11 +64,11 @@ export interface DeployConsequence {
 type Finding = readonly [DeployConsequence['kind'], subject: string];
 
 export class Consequences {
-  readonly #release: MachineRelease;
+  readonly #versionCode: VersionCode;
   readonly #byLabel = new Map<string, DeployConsequence>();
 
-  constructor(release: MachineRelease) {
-    this.#release = release;
+  constructor(versionCode: VersionCode) {
+    this.#versionCode = versionCode;
   }
 
   /** `adapted` is undefined for an instance that the deploy leaves as it is. */
@@ -78,12 +78,12 @@ export class Consequences {
     comparison: ChartComparison,
     nowMs: number,
   ): void {
-    const { machine, key } = publicAddressOf(this.#release, stored.address);
+    const { machine, key } = publicAddressOf(this.#versionCode, stored.address);
     const findings = [
       ...(adapted ? changesOf(stored, adapted, nowMs) : []),
       ...chartFindingsOf(
         comparison,
-        stored.release === this.#release.version ? adapted?.state : undefined,
+        stored.release === this.#versionCode.version ? adapted?.state : undefined,
         ((adapted ?? stored).failure ?? adapted ?? stored).timers,
       ),
       ...this.#lackedFields(stored.address, adapted?.state ?? parseState(stored.text)),
@@ -101,7 +101,7 @@ export class Consequences {
   }
 
   *#lackedFields(address: string, root: PackedState): Iterable<Finding> {
-    const hosted = this.#release.machines.get(parseAddress(address).machine);
+    const hosted = this.#versionCode.machines.get(parseAddress(address).machine);
     if (hosted === undefined || root.status === 'done') return;
     yield* lacksOf(hosted.chart, root.context, '');
     const logics = new Map<number, HostedLogic | undefined>([[0, hosted.chart]]);

@@ -328,8 +328,18 @@ async function start(
 ): Promise<RepairResult> {
   assertFields('start', request, ['machine', 'key', 'input']);
   const catalog = await readCatalog(connection);
-  const [name, { release }, { input }] = [catalog.resolve(request), catalog, request];
-  const command = toStored({ kind: 'send', ...name, events: [], start: { input }, release });
+  const [name, { release: machinesVersion }, { input }] = [
+    catalog.resolve(request),
+    catalog,
+    request,
+  ];
+  const command = toStored({
+    kind: 'send',
+    ...name,
+    events: [],
+    start: { input },
+    release: machinesVersion,
+  });
   const outcome = await sendRequest<SendResult>(connection, 'execute', command).then(
     ({ created, snapshot }: SendResult): RepairOutcome => ({
       ...name,
@@ -376,8 +386,14 @@ async function repair(
   if (typeof dryRun !== 'boolean') throw new RangeError('dryRun must be true or false');
   if (isSend) assertEvent(request);
   const catalog = await readCatalog(connection);
-  const { release, toPublic } = catalog;
-  const fields = { kind: 'repair', operation, release, event: event as Packed, id } as const;
+  const { release: machinesVersion, toPublic } = catalog;
+  const fields = {
+    kind: 'repair',
+    operation,
+    release: machinesVersion,
+    event: event as Packed,
+    id,
+  } as const;
   const execute = ({ machine, key }: InstanceName, where?: AdminFilter) =>
     (messages ? retryWithMessages : executeRepair)(
       connection,
@@ -388,7 +404,7 @@ async function repair(
       operation === 'discard' ? catalog.resolveReceiver(request) : catalog.resolve(request);
     let outcome: RepairOutcome;
     if (until !== undefined) {
-      const command = { kind: 'repair', release, ...name } as const;
+      const command = { kind: 'repair', release: machinesVersion, ...name } as const;
       outcome = await (operation === 'discard'
         ? executeRepair(connection, { ...command, operation: 'discardUntil', until })
         : redeliverSeen(connection, { ...command, operation: 'redeliver' }, until));

@@ -162,7 +162,7 @@ it.each([
       { version: n, ...(converts && { migratePayloads: { m: { input: String } } }) },
     );
   const groupAt = (release: number) => {
-    const { newest } = definitionOf(edition(release, release === 2)).releases;
+    const { newest } = definitionOf(edition(release, release === 2)).codeVersions;
     return { release, lines: [], charts: StoredCharts.first(chartSetOf(newest), true).packed };
   };
   const report = findUnfitInstances(
@@ -176,7 +176,7 @@ it('does not take a conversion that a group has passed for one that it has misse
   const converting = (version: number) =>
     replicate({ m: order }, { version, migratePayloads: { m: { input: String } } });
   const groups = [2, 3].map((release) => {
-    const { newest } = definitionOf(converting(release)).releases;
+    const { newest } = definitionOf(converting(release)).codeVersions;
     return { release, lines: [], charts: StoredCharts.first(chartSetOf(newest), true).packed };
   });
   const machines = replicate({ m: order }, { version: 4, before: converting(2) });

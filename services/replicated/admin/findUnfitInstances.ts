@@ -35,10 +35,10 @@ import {
 import { growthOf } from '../step/adapting/migrationGrowth.js';
 import { chartSetOf } from '../step/adapting/skeleton.js';
 import {
-  type MachineRelease,
+  type CodeVersions,
   publicAddressOf,
   publicNameOf,
-  type Releases,
+  type VersionCode,
 } from '../step/machineVersions.js';
 import { cancellation } from '../step/messages/links.js';
 import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
@@ -86,23 +86,24 @@ export async function findUnfitInstances(
   machines: Replicated<any>,
   source: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ActorAdmin,
 ): Promise<FitReport> {
-  const { releases } = definitionOf(machines);
-  const release = releases.newest;
-  let [{ version }, timeoutCount] = [release, 0];
+  const { codeVersions } = definitionOf(machines);
+  const versionCode = codeVersions.newest;
+  let [{ version }, timeoutCount] = [versionCode, 0];
   const check = new FitCheck((it) => it instanceof MigrationTimeout && ++timeoutCount === 3);
   const [addresses, removed] = [new Set<string>(), new Set<string>()];
-  const plan = new Consequences(release);
+  const plan = new Consequences(versionCode);
   const chartsByVersion = new Map<number, StoredCharts>();
   let stoppingChildren: readonly string[] = [];
   for await (const page of 'dump' in source ? readCluster(source) : readBackup(source)) {
     if (page.release === 0) continue;
-    assertHasVersions(page, releases);
+    assertHasVersions(page, codeVersions);
     version = Math.min(version, page.release);
     if (page.charts !== undefined) chartsByVersion.set(page.release, page.charts);
-    for (const it of chartsByVersion.values()) assertSkipsNoConversion(it, version, release);
-    if (!supports(page.rules, 'stoppedChildren')) stoppingChildren = stoppingChildrenOf(release);
-    for (const name of removedActivitiesOf(page, releases)) removed.add(name);
-    const [{ atMs: at, lastNumber }, { finalKeptMs }] = [page, release];
+    for (const it of chartsByVersion.values()) assertSkipsNoConversion(it, version, versionCode);
+    if (!supports(page.rules, 'stoppedChildren'))
+      stoppingChildren = stoppingChildrenOf(versionCode);
+    for (const name of removedActivitiesOf(page, codeVersions)) removed.add(name);
+    const [{ atMs: at, lastNumber }, { finalKeptMs }] = [page, versionCode];
     const stepContext = {
       at,
       seed: 0,
@@ -115,7 +116,7 @@ export async function findUnfitInstances(
       lastNumber,
       finalKeptMs,
     };
-    const set = recordedAt(page.rules, chartSetOf(release));
+    const set = recordedAt(page.rules, chartSetOf(versionCode));
     const charts = page.charts?.isActive(set) ? page.charts : page.charts?.with(set);
     const group = {
       charts: page.charts,
@@ -131,14 +132,15 @@ export async function findUnfitInstances(
         const parked = page.parked?.[address] as readonly ParkedEvent[] | undefined;
         let changes: readonly ActorChange[] = [];
         const onAdapted = (all: typeof changes): void => void (changes = all);
-        const adapted = withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, () =>
-          adaptCopy(instance, parked, group, { releases, release, onAdapted }, options),
+        const adapted = withinTimeLimit(systemInterrupter(), versionCode.stepTimeoutMs, () =>
+          adaptCopy(instance, parked, group, { codeVersions, versionCode, onAdapted }, options),
         );
-        const isKept = instance.release === release.version && charts?.hasActiveLayout(instance);
+        const isKept =
+          instance.release === versionCode.version && charts?.hasActiveLayout(instance);
         const comparison = { changes, oldChart: page.charts?.chartOf(instance) };
         // The plan calls the delay functions again.
         const addToPlan = () => plan.add(instance, isKept ? undefined : adapted, comparison, at);
-        if (isFirst) withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, addToPlan);
+        if (isFirst) withinTimeLimit(systemInterrupter(), versionCode.stepTimeoutMs, addToPlan);
         return growthOf(instance, adapted);
       });
     }
@@ -147,12 +149,12 @@ export async function findUnfitInstances(
   }
   const consequences = plan.list();
   const workflows = new Set(
-    [...chartsByVersion.values()].flatMap((it) => newWorkflowsOf(it, release)),
+    [...chartsByVersion.values()].flatMap((it) => newWorkflowsOf(it, versionCode)),
   );
   return {
     version,
     instanceCount: addresses.size,
-    unfit: describeUnfit(release, check.unfit.values()),
+    unfit: describeUnfit(versionCode, check.unfit.values()),
     ...(check.shortage !== undefined && { shortage: check.shortage }),
     ...(removed.size > 0 && { removedActivities: [...removed].sort() }),
     ...(workflows.size > 0 && { newWorkflows: [...workflows].sort() }),
@@ -197,35 +199,38 @@ async function* readBackup(
   }
 }
 
-function* removedActivitiesOf({ charts, release, rules }: Page, code: Releases): Iterable<string> {
-  const own = chartSetOf(code.codeFor(release)).charts;
+function* removedActivitiesOf(
+  { charts, release: machinesVersion, rules: level }: Page,
+  code: CodeVersions,
+): Iterable<string> {
+  const own = chartSetOf(code.codeFor(machinesVersion)).charts;
   const kept = new Set(own.flatMap((chart) => [...activityKeysOf(chart).values()]));
   for (const chart of charts?.machines.values() ?? []) {
     for (const [source, key] of activityKeysOf(chart)) {
       // The charts of release 0.5.0 give other keys to unchanged inline logic.
       const isComparable =
-        supports(rules, 'codeIdentity') || !(JSON.parse(source) as string[]).some(isInline);
+        supports(level, 'codeIdentity') || !(JSON.parse(source) as string[]).some(isInline);
       if (isComparable && !kept.has(key)) yield `${chart.publicName}/${logicNameOf(source)}`;
     }
   }
 }
 
 /** Below feature level 10, the stored charts do not say whether a machine has read its input. */
-function newWorkflowsOf(charts: StoredCharts, release: MachineRelease): string[] {
+function newWorkflowsOf(charts: StoredCharts, versionCode: VersionCode): string[] {
   return [...charts.machines]
     .filter(([name, it]) => {
-      const cause = release.explicitMachines?.get(name);
+      const cause = versionCode.explicitMachines?.get(name);
       if (cause === undefined || cause === 'option') return false;
       if (it.needsStart !== undefined) return !it.needsStart;
-      const { root } = release.machines.get(name)!.chart.machine;
+      const { root } = versionCode.machines.get(name)!.chart.machine;
       return canEnd(root) && !canEnd(it.skeleton.config as StateTree);
     })
-    .map(([name]) => publicNameOf(release, name));
+    .map(([name]) => publicNameOf(versionCode, name));
 }
 
 /** Misses an `instance()` that is created inside a function. */
-function stoppingChildrenOf(release: MachineRelease): string[] {
-  const parents = new Set([...release.machines.values()].map(({ chart }) => chart.original));
+function stoppingChildrenOf(versionCode: VersionCode): string[] {
+  const parents = new Set([...versionCode.machines.values()].map(({ chart }) => chart.original));
   const children = new Set<string | undefined>();
   for (const parent of parents) {
     for (const logic of childLogicsOf(parent).values()) {
@@ -233,7 +238,7 @@ function stoppingChildrenOf(release: MachineRelease): string[] {
       else if (logic !== undefined) children.add(linkDefinitionOf(logic)?.machine);
     }
   }
-  return chartSetOf(release)
+  return chartSetOf(versionCode)
     .charts.filter((it) => children.has(it.publicName))
     .filter(({ skeleton }) => !skeleton.events?.includes(cancellation.type))
     .map(({ publicName }) => publicName)
@@ -241,11 +246,16 @@ function stoppingChildrenOf(release: MachineRelease): string[] {
 }
 
 /** A group that has missed a deploy cannot know what that version converts, but the others do. */
-function assertSkipsNoConversion(other: StoredCharts, from: number, release: MachineRelease): void {
+function assertSkipsNoConversion(
+  other: StoredCharts,
+  from: number,
+  versionCode: VersionCode,
+): void {
   for (const { name, publicName, conversions = {} } of other.packed.active.charts) {
-    const kept = conversionsOf(release, name).conversions;
+    const kept = conversionsOf(versionCode, name).conversions;
     for (const [path, version] of Object.entries(conversions)) {
-      if (version <= from || (kept?.[path] ?? 0) > from || !release.machines.has(name)) continue;
+      if (version <= from || (kept?.[path] ?? 0) > from || !versionCode.machines.has(name))
+        continue;
       const option = `migratePayloads.${publicName}.${path}`;
       const remedy = `finish the deploy of version ${version} with code that has ${option}`;
       throw new RaftError('RAFT_VERSION', 'notDone', `a group is at version ${from}: ${remedy}`);
@@ -253,11 +263,16 @@ function assertSkipsNoConversion(other: StoredCharts, from: number, release: Mac
   }
 }
 
-function assertHasVersions({ charts, release, upgradedFrom }: Page, releases: Releases): void {
-  const { version: newest } = releases.newest;
-  for (const version of charts ? [release] : [upgradedFrom || release, release]) {
+function assertHasVersions(
+  { charts, release: machinesVersion, upgradedFrom }: Page,
+  codeVersions: CodeVersions,
+): void {
+  const { version: newest } = codeVersions.newest;
+  for (const version of charts
+    ? [machinesVersion]
+    : [upgradedFrom || machinesVersion, machinesVersion]) {
     // Stored charts stand in for the code of earlier versions.
-    if (releases.has(version) || (charts && version < newest)) continue;
+    if (codeVersions.has(version) || (charts && version < newest)) continue;
     const remedy = version > newest ? 'they need a higher `version`' : 'they need it as `before`';
     const problem = `the data is at version ${version}, and the machines are version ${newest}`;
     throw new RaftError('RAFT_VERSION', 'notDone', `${problem}: ${remedy}`);
@@ -265,10 +280,13 @@ function assertHasVersions({ charts, release, upgradedFrom }: Page, releases: Re
 }
 
 /** Describes the instances that could not be adapted to `release`, ordered by their addresses. */
-export function describeUnfit(release: MachineRelease, unfit: Iterable<Obstacle>): UnfitInstance[] {
+export function describeUnfit(
+  versionCode: VersionCode,
+  unfit: Iterable<Obstacle>,
+): UnfitInstance[] {
   const sorted = [...unfit].sort(([a], [b]) => (a.address < b.address ? -1 : 1));
   return sorted.map(([{ address, text }, error]) => ({
-    ...publicAddressOf(release, address),
+    ...publicAddressOf(versionCode, address),
     state: parseState(text).value as StateValue,
     reason: reasonOf(error) ?? 'the new chart lacks this state',
   }));

@@ -20,7 +20,7 @@ import type {
   InstanceChanges,
   InstanceQuery,
   Rejected,
-  ReleaseTag,
+  VersionTag,
 } from '../model/state/instanceCommand.js';
 import { PatchReader } from '../reads/changes/statePatches.js';
 import {
@@ -130,7 +130,7 @@ function localWatchables(connection: ActorConnection, query: InstanceQuery): rea
 class UpdateQueue {
   readonly #clock: Clock;
   readonly #subscriber: Subscriber;
-  #version = -1;
+  #revision = -1;
   #instanceExists = false;
   #pendingUpdates: InstanceUpdate[] = [];
   #isClosed = false;
@@ -142,7 +142,7 @@ class UpdateQueue {
 
   /** Queues a copy of an update that a local server also gives to other subscribers. */
   putShared(update: InstanceUpdate): void {
-    if (update.version <= this.#version) return;
+    if (update.version <= this.#revision) return;
     const { rejected, ...copy } = copyValue(update);
     if (rejected === undefined) return this.put(copy);
     const error = watcherErrorOf(encodeRejection(rejected.error));
@@ -150,9 +150,9 @@ class UpdateQueue {
   }
 
   put(update: InstanceUpdate): void {
-    if (this.#isClosed || update.version <= this.#version) return;
-    if (this.#version < 0 && update.state === undefined) this.#reportMissing();
-    this.#version = update.version;
+    if (this.#isClosed || update.version <= this.#revision) return;
+    if (this.#revision < 0 && update.state === undefined) this.#reportMissing();
+    this.#revision = update.version;
     // Skip updates for an instance that does not exist yet. Clear `isCompacted` (changes were
     // skipped) on the first update, because a new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
@@ -232,16 +232,20 @@ function longPoll(
 }
 
 function updatesOf(response: InstanceChanges): readonly InstanceUpdate[] {
-  const { version, release, awaitsMigration } = response;
-  const releaseTag =
-    release === undefined ? {} : { release, ...(awaitsMigration && { awaitsMigration }) };
-  if ('changes' in response) return response.changes.map((change) => updateOf(change, releaseTag));
-  return [{ version, state: response.snapshot, emitted: [], isCompacted: true, ...releaseTag }];
+  const { version: revision, release: machinesVersion, awaitsMigration } = response;
+  const versionTag =
+    machinesVersion === undefined
+      ? {}
+      : { release: machinesVersion, ...(awaitsMigration && { awaitsMigration }) };
+  if ('changes' in response) return response.changes.map((change) => updateOf(change, versionTag));
+  return [
+    { version: revision, state: response.snapshot, emitted: [], isCompacted: true, ...versionTag },
+  ];
 }
 
-function updateOf(change: InstanceChange, releaseTag: ReleaseTag): InstanceUpdate {
-  const { version, snapshot: state, emitted = [], rejected } = change;
-  const update = { version, state, emitted: emitted.map(unpackEvent), ...releaseTag };
+function updateOf(change: InstanceChange, versionTag: VersionTag): InstanceUpdate {
+  const { version: revision, snapshot: state, emitted = [], rejected } = change;
+  const update = { version: revision, state, emitted: emitted.map(unpackEvent), ...versionTag };
   if (rejected === undefined) return update;
   const { event, message, ...details } = rejected;
   const error = watcherErrorOf({ ...details, error: message });

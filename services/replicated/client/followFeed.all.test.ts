@@ -101,7 +101,7 @@ describe('a feed', () => {
     apply(group, 'erase', 'secret-key');
     expect(snapshotText(group)).not.toContain('secret');
     expect((await read(group, { cursor })).changes).toEqual([
-      { type: 'erased', keyHash: changes[0]!.keyHash, version: group.store.version },
+      { type: 'erased', keyHash: changes[0]!.keyHash, version: group.store.revision },
     ]);
   });
 

@@ -8,7 +8,7 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import type { InstanceSummary } from '../../platform/operations/admin/actorAdmin.js';
 import type { PackedState } from '../model/packing/packedState.js';
-import { type ReleaseTag } from '../model/state/instanceCommand.js';
+import { type VersionTag } from '../model/state/instanceCommand.js';
 import { precedes } from '../model/state/sortKeys.js';
 import { type ScanFilter } from '../reads/listing/listFilter.js';
 import {
@@ -22,7 +22,7 @@ import {
 import { type ActorConnection, groupsOf } from './followChanges.js';
 import { sendRequest } from './sendRequest.js';
 
-export interface ListedState extends ReleaseTag {
+export interface ListedState extends VersionTag {
   readonly address: string;
   readonly snapshot: PackedState;
   /** Replaces `snapshot` if the query has `isSummary`. */
@@ -59,10 +59,14 @@ export async function listInstances(
     [next] = results.flatMap((result) => result.next ?? []).sort(compare);
     isMigrating ||= results.some((result) => result.isMigrating);
     const listedStates = results
-      .flatMap(({ instances, positions, release = 1 }) =>
+      .flatMap(({ instances, positions, release: machinesVersion = 1 }) =>
         instances.map(
           (state, n) =>
-            ({ release, position: positions?.[n] ?? state.address, ...state }) as SortedState,
+            ({
+              release: machinesVersion,
+              position: positions?.[n] ?? state.address,
+              ...state,
+            }) as SortedState,
         ),
       )
       .filter(({ position }) => next === undefined || !precedes(next, position, isDescending))

@@ -76,13 +76,13 @@ function assertPageLimit(limit: number): void {
 }
 
 export class MachineAccess {
-  readonly #release: Migrations;
+  readonly #versionCode: Migrations;
   readonly #machines: KnownMachines;
   readonly #chartsOf: ChartsOf;
 
-  constructor(release: Migrations, machines: KnownMachines, chartsOf: ChartsOf) {
+  constructor(versionCode: Migrations, machines: KnownMachines, chartsOf: ChartsOf) {
     this.#chartsOf = chartsOf;
-    this.#release = release;
+    this.#versionCode = versionCode;
     this.#machines = machines;
   }
 
@@ -93,7 +93,13 @@ export class MachineAccess {
     isTolerant: boolean | undefined,
   ): ReplicatedLogic<AnyStateMachine> {
     const { machine } = resolveAddress({ machine: name, key }, this.#machines);
-    return replicatedLogic({ connection, ...machine, key, release: this.#release, isTolerant });
+    return replicatedLogic({
+      connection,
+      ...machine,
+      key,
+      versionCode: this.#versionCode,
+      isTolerant,
+    });
   }
 
   async list(connection: ActorConnection, options: PageOptions = {}) {
@@ -113,12 +119,12 @@ export class MachineAccess {
     const instances: { machine: string; key: string; snapshot: AnyMachineSnapshot }[] = [];
     let sliceEndMs = clock.monotonicMs() + previewSliceMs;
     for (const state of current) {
-      const { machine, key } = publicAddressOf(this.#release, state.address);
+      const { machine, key } = publicAddressOf(this.#versionCode, state.address);
       // During a deploy, the cluster may have instances of a machine that this code lacks.
       if (!this.#machines.has(machine)) continue;
       const snapshot = this.actor(connection, machine, key, true).resolve(state.snapshot, state);
       instances.push({ machine, key, snapshot });
-      if ((state.release ?? 1) >= this.#release.version || clock.monotonicMs() < sliceEndMs)
+      if ((state.release ?? 1) >= this.#versionCode.version || clock.monotonicMs() < sliceEndMs)
         continue;
       await sleep(clock, 0, readOptions.signal);
       sliceEndMs = clock.monotonicMs() + previewSliceMs;
@@ -132,7 +138,7 @@ export class MachineAccess {
     const [filter, readOptions] = this.#toStoredFilter(unordered);
     const counts = await countInstances(connection, filter, readOptions);
     const byMachine = Object.entries(counts.byMachine).map(
-      ([name, count]) => [publicNameOf(this.#release, name), count] as const,
+      ([name, count]) => [publicNameOf(this.#versionCode, name), count] as const,
     );
     return { ...counts, byMachine: Object.fromEntries(byMachine) };
   }
@@ -145,10 +151,12 @@ export class MachineAccess {
     const { machine: name, limit = 100 } = options;
     assertPageLimit(limit);
     const { hosted } = resolveAddress({ machine: name, key: 'any' }, this.#machines).machine;
-    const resolve = ({ state, release = 1, ...change }: WireChange) => {
+    const resolve = ({ state, release: machinesVersion = 1, ...change }: WireChange) => {
       const { key = '', keyHash = keyHashOf(key) } = change;
-      const snapshot = state && this.actor(connection, name, key, true).resolve(state, { release });
-      const stateFields = snapshot && { snapshot, machinesVersion: release };
+      const snapshot =
+        state &&
+        this.actor(connection, name, key, true).resolve(state, { release: machinesVersion });
+      const stateFields = snapshot && { snapshot, machinesVersion: machinesVersion };
       return { ...change, keyHash, ...stateFields } as FeedChange<AnyMachineSnapshot>;
     };
     const reader = new FeedReader(connection, { ...options, machine: hosted.name, limit });
@@ -158,7 +166,7 @@ export class MachineAccess {
   #toStoredFilter(given: PageOptions): readonly [ScanFilter, ReadOptions] {
     const [filter, readOptions] = validateFilter(given, this.#machines);
     if (filter.state !== undefined) assertKnownStates(filter, this.#chartsOf(filter.machine));
-    const machine = filter.machine && storedNameOf(this.#release, filter.machine);
+    const machine = filter.machine && storedNameOf(this.#versionCode, filter.machine);
     return [copyValue({ ...filter, machine }), readOptions];
   }
 }

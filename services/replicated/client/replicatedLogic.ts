@@ -55,9 +55,9 @@ import {
   type InstanceQuery,
   type InstanceResult,
   type InstanceView,
-  type ReleaseTag,
   type SendCommand,
   type SendResult,
+  type VersionTag,
 } from '../model/state/instanceCommand.js';
 import type { OperatorCommand } from '../model/systemCommand.js';
 import { activeTrace } from '../model/tracing.js';
@@ -220,7 +220,7 @@ export interface ReplicatedLogic<
   /** Like `read`, but resolves with undefined if the instance does not exist. */
   find(options?: ReadOptions): Promise<S | undefined>;
   /** Converts a state from a raw command, query or watch to a snapshot, migrating it if needed. */
-  resolve(state: PackedState, tag?: ReleaseTag): S;
+  resolve(state: PackedState, tag?: VersionTag): S;
   /** Whether the instance has been created and has not been removed. */
   exists(options?: ReadOptions): Promise<boolean>;
 }
@@ -235,7 +235,7 @@ export interface ReplicatedLogicOptions {
   readonly isTolerant?: boolean | undefined;
   readonly key: string;
   /** The version of the machines that this process has, with its migration function. */
-  readonly release: Migrations;
+  readonly versionCode: Migrations;
   /** The clock to use. Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
 }
@@ -329,7 +329,7 @@ class InstanceProxy {
         await this.#executeOperatorCommand('forget', callOptions);
       },
       read: (options?: ReadOptions) => this.#read(options),
-      resolve: (state: PackedState, tag: ReleaseTag = {}) =>
+      resolve: (state: PackedState, tag: VersionTag = {}) =>
         this.#resolveServerState(copyPacked(state), tag),
       find: (options?: ReadOptions) => this.#find(options),
       exists: async (options?: ReadOptions) => (await this.#query(options)) !== undefined,
@@ -391,9 +391,9 @@ class InstanceProxy {
     checkCallOptions('start', options);
     const start = input === undefined ? {} : { input: copyPacked(pack(input, 'input')) };
     const result = await this.#executeSend({ events: [], start }, options);
-    const { index, version, created = false } = result;
+    const { index, version: revision, created = false } = result;
     const snapshot = this.#snapshotIfAny(result);
-    if (snapshot !== undefined) this.#results.onStarted({ version, snapshot });
+    if (snapshot !== undefined) this.#results.onStarted({ version: revision, snapshot });
     return { index, snapshot, created };
   }
 
@@ -494,12 +494,12 @@ class InstanceProxy {
   }
 
   #eventCommand(event: Packed, fields: Pick<SendCommand, 'trace' | 'strict'>): object {
-    const { hosted, key, release } = this.#options;
+    const { hosted, key, versionCode } = this.#options;
     return {
       machine: hosted.name,
       key,
       event: event as never,
-      ...senderVersionOf(release, hosted.name, { events: [event] }),
+      ...senderVersionOf(versionCode, hosted.name, { events: [event] }),
       ...fields,
     };
   }
@@ -509,7 +509,7 @@ class InstanceProxy {
   }
 
   #sendCommand(batch: EventBatch, id?: string): object {
-    const { hosted, key, release } = this.#options;
+    const { hosted, key, versionCode } = this.#options;
     return toStored<SendCommand>({
       kind: 'send',
       machine: hosted.name,
@@ -517,7 +517,7 @@ class InstanceProxy {
       ...activeTrace(),
       ...batch,
       ...(id === undefined ? {} : { id }),
-      ...senderVersionOf(release, hosted.name, batch),
+      ...senderVersionOf(versionCode, hosted.name, batch),
     });
   }
 
@@ -555,15 +555,15 @@ class InstanceProxy {
   #follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void, input: unknown): Unsubscribe {
     const { connection } = this.#options;
     let latest: InstanceUpdate | undefined;
-    const startVersion = this.#versionOf(self.getSnapshot());
+    const startRevision = this.#versionOf(self.getSnapshot());
     const deliver = (update: InstanceUpdate): void => {
       // A lagging server may still report the states before the actor's first snapshot, or a
       // failure that `retry` or `forget` has already resolved.
-      if (update.version >= Math.max(startVersion, this.#versionMin))
+      if (update.version >= Math.max(startRevision, this.#versionMin))
         onUpdate(this.#toProxyUpdate(update));
     };
     let isCancelled = false;
-    const isEmpty = () => !isCancelled && latest === undefined && startVersion === 0;
+    const isEmpty = () => !isCancelled && latest === undefined && startRevision === 0;
     const showInitial = (): void => {
       if (!isEmpty() || input !== undefined || this.#options.hosted.begin === undefined) return;
       this.#query(undefined, { isRead: true }).then(
@@ -643,17 +643,17 @@ class InstanceProxy {
   }
 
   /** Converts a server's state to a snapshot, migrating it if the server's machine is older. */
-  #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
-    const { hosted, key, release } = this.#options;
-    if (migrationsFrom(release, from).length === 0) return this.#resolve(state);
+  #resolveServerState(state: PackedState, { release: from = 1 }: VersionTag): AnyMachineSnapshot {
+    const { hosted, key, versionCode } = this.#options;
+    if (migrationsFrom(versionCode, from).length === 0) return this.#resolve(state);
     const address = addressOf(hosted.name, key);
-    const { stepTimeoutMs = Number.POSITIVE_INFINITY } = release;
+    const { stepTimeoutMs = Number.POSITIVE_INFINITY } = versionCode;
     const context = this.#stepContext();
     const migrate = (offsetMs: number): PackedState =>
       withinTimeLimit(systemInterrupter(), stepTimeoutMs, () => {
         const at = context.at + offsetMs;
         return migrateState(
-          release,
+          versionCode,
           { address, state: copyPacked(state), from },
           { ...context, at },
         );
@@ -674,7 +674,7 @@ class InstanceProxy {
   }
 
   #snapshotOf(state: PackedState): AnyMachineSnapshot {
-    const { machine, hosted, key, release, isTolerant } = this.#options;
+    const { machine, hosted, key, versionCode, isTolerant } = this.#options;
     if (machine === undefined) return chartlessSnapshot(state, false);
     try {
       const snapshot = withClusterTime(resolveSnapshot(machine, state), () => this.#clusterNowMs());
@@ -685,7 +685,7 @@ class InstanceProxy {
       });
     } catch (cause) {
       if (isTolerant === true) return chartlessSnapshot(state, true);
-      const { version } = release;
+      const { version } = versionCode;
       const subject = `${hosted.name}/${key} is in a state that version ${version} of the machines`;
       const message = `${subject} does not have: ${(cause as Error).message}`;
       throw new RaftError('RAFT_VERSION', 'done', message, { cause });

@@ -26,17 +26,17 @@ export async function upgrade(
   const query = (group: ActorConnection, page: number): Promise<UpgradeCheckResult> =>
     sendRequest(group, 'query', { upgrade: target, page } satisfies UpgradeQuery, callOptions);
   const check = new FitCheck();
-  const checkedVersions = new Map<ActorConnection, number>();
+  const checkedRevisions = new Map<ActorConnection, number>();
   for (const group of await groupsOf(connection)) {
     let slice = await query(group, 0);
-    checkedVersions.set(group, slice.version);
+    checkedRevisions.set(group, slice.version);
     check.addFindings(slice);
     while (slice.next !== undefined) check.addFindings((slice = await query(group, slice.next)));
     check.endGroup(slice.room);
   }
   const refusal = check.refusalOf(target);
   if (refusal !== undefined) throw decodeRejection({ error: refusal, reason: 'unfit' });
-  for (const [group, since] of checkedVersions) {
+  for (const [group, since] of checkedRevisions) {
     // Each repetition of the command adapts another batch of instances.
     const command = toStored({ kind: 'upgrade', release: target, since });
     do await sendRequest(group, 'execute', command, callOptions);

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { slow } from '../../../testSupport/sampling.js';
-import { encodeRelease } from '../model/semanticsVersions.js';
+import { encodeVersions } from '../model/semanticsVersions.js';
 import type { SendResult } from '../model/state/instanceCommand.js';
 import { messageLimits } from '../model/state/outbox.js';
 import { replicate } from '../replicate.js';
@@ -56,7 +56,7 @@ describe('an event with an id', () => {
 
   it('keeps a temporary rejection in a log of feature level 4', () => {
     const log = new InstancesLog(counter);
-    log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 4 }) });
+    log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: 4 }) });
     send(log, [add]);
     send(log, [], { id: 'start', start });
     expect(send(log, [add])).toMatchObject({

@@ -23,10 +23,10 @@ interface EndWait {
 /** Resolves with the final or failed instance, or with undefined if it does not exist. */
 export async function waitForEnd(
   wait: EndWait,
-  startVersion: number | undefined,
+  startRevision: number | undefined,
 ): Promise<InstanceView | undefined> {
   const { clock, signal } = wait;
-  for (let after = startVersion, retryCount = 0; ; after = undefined) {
+  for (let after = startRevision, retryCount = 0; ; after = undefined) {
     try {
       if (after === undefined) {
         const view = await wait.read();

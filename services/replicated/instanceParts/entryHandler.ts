@@ -29,9 +29,9 @@ export class EntryHandler {
   }
 
   lookAhead(log: LogAhead<any>): EntryGate {
-    const { releases, interrupter, rewriteHistoryBeforeMs } = this.#state.options;
+    const { codeVersions, interrupter, rewriteHistoryBeforeMs } = this.#state.options;
     const real = this.#state.replica;
-    const host = { log, releases, getStore: this.#state.getStore };
+    const host = { log, codeVersions, getStore: this.#state.getStore };
     const deployment = this.#createDeployment(log);
     const gates = new EntryGates({
       ...host,
@@ -39,17 +39,17 @@ export class EntryHandler {
       rewriteHistoryBeforeMs,
       real,
       view: new Replica(this.#state.options),
-      hasCodeFor: (store) => hasCodeFor(store, releases),
+      hasCodeFor: (store) => hasCodeFor(store, codeVersions),
       memoryGuard: this.#state.memoryGuard,
       reserve: (invoked, term) => this.#state.leaderTasks?.runner.reserve(invoked, term) === true,
       plan: () => deployment.plan(),
       activate: (activation, { stampMs }) => {
         const { store, watchers } = this.#state.context;
-        const { machinesVersion, version } = store;
+        const { machinesVersion, revision } = store;
         deployment.beforeActivation(activation, stampMs);
         real.upgrader.activate(activation);
         if (machinesVersion !== 0 && machinesVersion !== activation.release)
-          watchers.recent.reset(version);
+          watchers.recent.reset(revision);
       },
     });
     [this.#state.log, this.#state.gates, this.#state.deployment] = [log, gates, deployment];
@@ -118,7 +118,7 @@ export class EntryHandler {
   #createDeployment(log: DeploymentHost['log']): Deployment {
     return new Deployment({
       log,
-      releases: this.#state.options.releases,
+      codeVersions: this.#state.options.codeVersions,
       getStore: this.#state.getStore,
       tryInstance: (instance, target) => this.#state.replica.upgrader.tryInstance(instance, target),
       getMemory: () => this.#state.memory,

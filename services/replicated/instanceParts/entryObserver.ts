@@ -14,7 +14,7 @@ export function createObserver(state: SharedState): EntryObserver {
       state.leaderTasks && state.diagnostics.reportRejection(address, event, error),
     onTracedStep: (step) =>
       state.leaderTasks &&
-      traceStep(step, state.leaderTasks.leaderContext.clock, state.options.releases.all()),
+      traceStep(step, state.leaderTasks.leaderContext.clock, state.options.codeVersions.all()),
     onSideEffects: (draft) => state.leaderTasks?.runSideEffects(draft),
     onUndelivered: (sender, error) => state.leaderTasks?.reportUndelivered(sender, error),
     onDeadLetter: (receiver, event, error) =>
@@ -23,7 +23,7 @@ export function createObserver(state: SharedState): EntryObserver {
       state.leaderTasks && state.diagnostics.reportDropped(receiver, event, reason, count),
     onNotCreated: (address, reason) =>
       state.leaderTasks &&
-      state.diagnostics.reportNotCreated(address, reason, state.context.release()),
+      state.diagnostics.reportNotCreated(address, reason, state.context.versionCode()),
     onClaim: (pending) => state.leaderTasks?.runner.start(pending),
     onOutcome: (outcome) => state.leaderTasks?.runner.onOutcome(outcome),
     onHeartbeat: (heartbeat) => {
@@ -41,7 +41,7 @@ export function createObserver(state: SharedState): EntryObserver {
 }
 
 function reportFailure(state: SharedState, instance: Instance, error: Error): void {
-  const failed = describeFailure(instance, state.options.releases.newest);
+  const failed = describeFailure(instance, state.options.codeVersions.newest);
   // The stack of an activity's error is known only to the leader that ran the attempt.
   const isWrapper = error instanceof UnhandledActivityError;
   if (!isWrapper) state.diagnostics.keepStack(instance.address, failed.error, error);

@@ -93,7 +93,7 @@ export class Leadership {
       // A group records its charts only with its first step.
       activeCharts: () =>
         this.#state.context.store.charts?.deployId ??
-        chartSetOf(this.#state.options.releases.newest).id,
+        chartSetOf(this.#state.options.codeVersions.newest).id,
       handOver: (to) => this.#state.log?.handOver(to),
     });
     return () => {

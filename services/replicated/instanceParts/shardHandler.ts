@@ -32,8 +32,8 @@ export class ShardHandler {
     this.#state.fitIntoBudget();
     this.#state.replica.upgrader.rescan();
     if (machinesVersion !== 0 && machinesVersion !== store.machinesVersion)
-      watchers.recent.reset(store.version);
-    watchers.recent.addArrival({ ...arrival, version: store.version });
+      watchers.recent.reset(store.revision);
+    watchers.recent.addArrival({ ...arrival, version: store.revision });
   }
 
   drop(shards: Shards): void {

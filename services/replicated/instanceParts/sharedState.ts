@@ -90,7 +90,7 @@ export class SharedState {
     const context = (this.context = replica.context);
     context.wallMs = wallMs;
     context.getRoom = () => roomFor(context.store, this.memory);
-    const showsPayloads = options.isSimulated === true || options.releases.isDevelopment;
+    const showsPayloads = options.isSimulated === true || options.codeVersions.isDevelopment;
     if (history !== false) context.history = new HistoryRecorder(context, history, showsPayloads);
   }
 

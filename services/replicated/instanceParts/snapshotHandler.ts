@@ -38,7 +38,7 @@ export class SnapshotHandler {
       this.#state.deployment?.onEntry(0);
       this.#state.deployment?.reconcile();
     };
-    return new InstancesSnapshotReader(this.#state.options.releases, install, (store) => {
+    return new InstancesSnapshotReader(this.#state.options.codeVersions, install, (store) => {
       const memory = this.#state.memory?.own;
       if (memory !== undefined && !fitsBeside(store, memory)) this.#dropStore();
       this.#state.fitIntoBudget(store);

@@ -20,11 +20,14 @@ export class StatusReports implements StateReports {
   }
 
   versions(snapshotIndex: number): VersionStatus {
-    const deployed = this.#state.options.releases.newest.version;
+    const deployed = this.#state.options.codeVersions.newest.version;
     const active = this.#state.context.store.machinesVersion;
     const oldestNeeded = this.#state.versionUse.oldestAfter(snapshotIndex);
     const { charts } = this.#state.context.store;
-    const chartSets = announcedIdsOf(this.#state.options.releases.all().map(chartSetOf), charts);
+    const chartSets = announcedIdsOf(
+      this.#state.options.codeVersions.all().map(chartSetOf),
+      charts,
+    );
     const wantsToLead = this.#state.interruptions.count === 0 && !this.#state.isDraining;
     const own = {
       active,
@@ -65,7 +68,7 @@ export class StatusReports implements StateReports {
   }
 
   whenWarned(listener: (warning: InstanceWarning) => void): void {
-    const { newest } = this.#state.options.releases;
+    const { newest } = this.#state.options.codeVersions;
     this.#state.diagnostics.onWarning = (warning) =>
       listener(
         'machine' in warning

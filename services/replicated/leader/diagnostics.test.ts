@@ -136,7 +136,7 @@ it.each([
       replicate({
         m: createMachine({ on: { go: '.a', '*': '.a' }, initial: 'a', states: { a: {} } }),
       }),
-    ).releases.all(),
+    ).codeVersions.all(),
   );
   clock.settle();
   const [name, { attributes }, parent] = startSpan.mock.lastCall!;

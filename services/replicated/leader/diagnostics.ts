@@ -15,7 +15,7 @@ import type { Packed } from '../model/packing/pack.js';
 import { firesAtMs, parseAddress } from '../model/state/instance.js';
 import type { InstanceStore } from '../model/state/instanceStore.js';
 import { clipEvent, errorLengthMax, shortMessageOf } from '../reads/listing/instanceSummary.js';
-import type { MachineRelease } from '../step/machineVersions.js';
+import type { VersionCode } from '../step/machineVersions.js';
 import type { EndedAttempt } from './activities/activityRun.js';
 
 /** How many retrying instances a scrape of the metrics examines. */
@@ -69,7 +69,7 @@ export class Diagnostics {
   }
 
   /** Reports each machine once for each reason, unless its option `create` has asked for this. */
-  reportNotCreated(address: string, reason: 'missing' | 'ended', code: MachineRelease): void {
+  reportNotCreated(address: string, reason: 'missing' | 'ended', code: VersionCode): void {
     const { machine, key } = parseAddress(address);
     const isChosen = reason === 'missing' && code.explicitMachines?.get(machine) === 'option';
     if (isChosen || this.#notCreated.has(`${reason} ${machine}`)) return;

@@ -7,8 +7,8 @@ import type { SystemCommand } from '../model/systemCommand.js';
 import type { InstanceViews } from '../reads/instanceViews.js';
 
 /** Puts the leader's option `feeds` into the log, where it holds for all servers. */
-export function feedsCommand({ store, releases }: InstanceViews): SystemCommand | undefined {
-  const [settings, active] = [releases.newest.feeds ?? [], store.feeds?.byMachine];
+export function feedsCommand({ store, codeVersions }: InstanceViews): SystemCommand | undefined {
+  const [settings, active] = [codeVersions.newest.feeds ?? [], store.feeds?.byMachine];
   const isActive =
     settings.length === (active?.size ?? 0) &&
     settings.every(([machine, keptBytes]) => active!.get(machine)?.keptBytes === keptBytes);

@@ -61,7 +61,7 @@ export class EarlyRemoval {
     if (this.#isStopped) return;
     const { leaderContext, getStore, getMemory, isBeyondReserve, onRemoval } = this.#options;
     const { clock } = leaderContext;
-    const { receipts, version } = getStore();
+    const { receipts, revision } = getStore();
     const addresses = receipts.isFull || isBeyondReserve() ? this.#nextAddresses() : [];
     const rest = (): void => {
       this.#isBusy = false;
@@ -73,7 +73,7 @@ export class EarlyRemoval {
       onRemoval(addresses.length);
     }
     leaderContext.propose({ kind: 'removeFinished', addresses }, (isApplied) => {
-      const hasRemoved = isApplied && getStore().version > version;
+      const hasRemoved = isApplied && getStore().revision > revision;
       // Other servers report their memory only now and then, so their need waits for the next poll.
       if (hasRemoved && isBeyondOwnReserve(getMemory()?.own)) clock.defer(() => this.#poll());
       else rest();

@@ -8,18 +8,18 @@ import {
 import { ManualClock } from '../../../testSupport/manualClock.js';
 import { Replica } from '../log/replica.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
-import { Releases } from '../step/machineVersions.js';
-import { releaseOf } from '../testSupport/drafts.fixture.js';
+import { CodeVersions } from '../step/machineVersions.js';
+import { versionCodeOf } from '../testSupport/drafts.fixture.js';
 import { EntryGates } from './entryGates.js';
 
 const command = { machine: 'm', key: 'k', event: { type: 'go' } };
 const step = { address: 'm/k', event: command.event, seed: 1, base: undefined, lastNumber: 0 };
 
 /** Returns the gates of a server whose log has one command, followed by `decisions`. */
-function setUp(rules: number, decisions: object[] = [], compute = (): unknown => 'evaluated') {
+function setUp(level: number, decisions: object[] = [], compute = (): unknown => 'evaluated') {
   const [store, clock] = [new InstanceStore(), new ManualClock()];
-  store.semanticsLevel = rules;
-  const releases = new Releases([releaseOf(createMachine({}))]);
+  store.semanticsLevel = level;
+  const codeVersions = new CodeVersions([versionCodeOf(createMachine({}))]);
   const log = {
     clock,
     commitIndex: () => 9,
@@ -37,13 +37,13 @@ function setUp(rules: number, decisions: object[] = [], compute = (): unknown =>
     excusePause: () => {},
     resume: vi.fn(),
   };
-  const [real, view] = [new Replica({ releases }), new Replica({ releases })];
+  const [real, view] = [new Replica({ codeVersions }), new Replica({ codeVersions })];
   real.install(store);
   const apply = vi.fn(() => view.context.runner.runStep(step, compute));
   view.chooseSemantics = () => ({ apply }) as never;
   const gates: EntryGates = new EntryGates({
     log,
-    releases,
+    codeVersions,
     getStore: () => store,
     real,
     view,
@@ -55,7 +55,7 @@ function setUp(rules: number, decisions: object[] = [], compute = (): unknown =>
   return {
     gates,
     store,
-    releases,
+    codeVersions,
     log,
     apply,
     decisions,
@@ -63,25 +63,25 @@ function setUp(rules: number, decisions: object[] = [], compute = (): unknown =>
   };
 }
 
-describe.each([5, 6])('under rules %i', (rules) => {
+describe.each([5, 6])('under rules %i', (level) => {
   it.each([
     [command, 'evaluated'],
     [{ ...command, key: 'of a wrapper' }, 'computed'],
   ])('the step of the call %j is %s', (call, expected) => {
-    const { gates, admit } = setUp(rules);
+    const { gates, admit } = setUp(level);
     expect(admit()).toBe(true);
     expect(gates.beginCall(call).runStep(step, () => 'computed')).toBe(expected);
   });
 
   it('a malformed seal is ignored', () => {
-    const { admit, decisions } = setUp(rules, [
-      { duty: rules === 5 ? 'seal' : 'results', index: 1 },
+    const { admit, decisions } = setUp(level, [
+      { duty: level === 5 ? 'seal' : 'results', index: 1 },
     ]);
     expect([admit(), decisions.length]).toEqual([true, 2]);
   });
 
   it('an entry that this server cannot apply stops it, and gets no seal', () => {
-    const { admit, apply, decisions } = setUp(rules);
+    const { admit, apply, decisions } = setUp(level);
     apply.mockImplementation(() => {
       throw new CannotApply('RAFT_VERSION', 'too new');
     });
@@ -102,7 +102,7 @@ describe('with a hash seal', () => {
     const { admit, decisions } = setUp(5);
     admit();
     const diverged = setUp(5, decisions);
-    diverged.store.reserveVersion();
+    diverged.store.reserveRevision();
     expect(diverged.admit).toThrow('another state before entry 1');
     expect(setUp(5, decisions, () => burn(Number.POSITIVE_INFINITY)).admit).toThrow(
       'do not finish a step of m/k',
@@ -117,8 +117,8 @@ describe('with a hash seal', () => {
   });
 });
 
-it.each([5, 6])('under rules %i, a call that a wrapper repeats is computed', (rules) => {
-  const { gates, admit } = setUp(rules);
+it.each([5, 6])('under rules %i, a call that a wrapper repeats is computed', (level) => {
+  const { gates, admit } = setUp(level);
   admit();
   gates.beginCall(command);
   expect(gates.beginCall(command).runStep(step, () => 'computed')).toBe('computed');

@@ -119,10 +119,10 @@ class Readers {
 
   /** Returns the version up to which no reader that was heard since `fromMs` needs tombstones. */
   processedUntil(shard: number, fromMs: number): number {
-    let version = this.#feed.head;
+    let revision = this.#feed.head;
     for (const { since, heardMs } of this.#leases.values())
-      if (heardMs >= fromMs) version = Math.min(version, since[shard]!);
-    return version;
+      if (heardMs >= fromMs) revision = Math.min(revision, since[shard]!);
+    return revision;
   }
 
   #forget(reader: number): void {

@@ -4,8 +4,8 @@ import { overrideLimits } from '../../../testSupport/actorProbes/limitOverrides.
 import { Replica } from '../log/replica.js';
 import { adoptNewestSemantics, newestSemantics } from '../model/semanticsVersions.js';
 import { createMessage } from '../model/state/outbox.js';
-import { Releases } from '../step/machineVersions.js';
-import { releaseOf } from '../testSupport/drafts.fixture.js';
+import { CodeVersions } from '../step/machineVersions.js';
+import { versionCodeOf } from '../testSupport/drafts.fixture.js';
 import {
   chartsWith,
   emptyStore,
@@ -16,15 +16,17 @@ import {
 import { Diagnostics } from './diagnostics.js';
 import { LeaderTasks } from './leaderTasks.js';
 
-function lead(rules = newestSemantics) {
-  const replica = new Replica({ releases: new Releases([releaseOf(createMachine({}))]) });
-  const store = Object.assign(emptyStore(rules), { charts: chartsWith() });
+function lead(logLevel = newestSemantics) {
+  const replica = new Replica({
+    codeVersions: new CodeVersions([versionCodeOf(createMachine({}))]),
+  });
+  const store = Object.assign(emptyStore(logLevel), { charts: chartsWith() });
   replica.install(store);
   const [leader, route, onWarning, level] = [
     scriptedLeader(),
     vi.fn(),
     vi.fn(),
-    vi.fn(() => rules),
+    vi.fn(() => logLevel),
   ];
   const memoryGuard = { lead: vi.fn(), reconcile: vi.fn(), reset: vi.fn() };
   const tasks = new LeaderTasks({ ...leader.leaderContext, level }, {

@@ -72,8 +72,8 @@ export class LeaderTasks {
   constructor(leaderContext: LeaderContext<SystemCommand>, options: LeaderOptions) {
     const { replica, diagnostics, deployment, route } = options;
     const views = replica.context;
-    const { releases } = views;
-    const { version } = releases.newest;
+    const { codeVersions } = views;
+    const { version } = codeVersions.newest;
     const getStore = () => views.store;
     this.leaderContext = leaderContext;
     this.deployment = deployment;
@@ -88,16 +88,16 @@ export class LeaderTasks {
       getStore,
       onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
       onActionError: options.onActionError,
-      instanceAt: (address) => publicAddressOf(releases.newest, address),
+      instanceAt: (address) => publicAddressOf(codeVersions.newest, address),
       intercept: options.intercept,
       knownWorkers: options.workerFeed.workers,
-      replacesWorkers: releases.isDevelopment || views.isSimulated,
+      replacesWorkers: codeVersions.isDevelopment || views.isSimulated,
       memoryGuard: options.memoryGuard,
       onDue: () => this.#scheduleWaitCheck(),
       isDraining: options.isDraining,
-      logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
-      ratePolicyOf: (logic) => ratePolicyOf(views.release(), logic),
-      getCode: () => releases.codeFor(views.store.machinesVersion),
+      logicOf: (name, source) => views.versionCode().machines.get(name)?.activityLogic(source),
+      ratePolicyOf: (logic) => ratePolicyOf(views.versionCode(), logic),
+      getCode: () => codeVersions.codeFor(views.store.machinesVersion),
       interrupter: options.interrupter,
       hasCode: () => !deployment.lacksCode,
       getLogTimeMs: () => views.logTimeMs,
@@ -182,13 +182,13 @@ export class LeaderTasks {
 
   onHeartbeat(heartbeat: Heartbeat): void {
     const { replica, diagnostics } = this.#options;
-    const [{ store, releases }, { worker }] = [replica.context, heartbeat];
+    const [{ store, codeVersions }, { worker }] = [replica.context, heartbeat];
     const active = `${store.semanticsLevel} ${store.machinesVersion} ${store.charts?.hash}`;
     this.runner.workers.onHeartbeat(heartbeat);
     if (heartbeat.hasLeft || this.#comparedWorkers.get(worker) === active) return;
     if (this.#comparedWorkers.size >= workerLimits.workersMax) this.#comparedWorkers.clear();
     this.#comparedWorkers.set(worker, active);
-    const reason = describeOutdated(heartbeat, store, releases);
+    const reason = describeOutdated(heartbeat, store, codeVersions);
     if (reason !== undefined) diagnostics.onWarning({ type: 'workerDiffers', worker, reason });
   }
 

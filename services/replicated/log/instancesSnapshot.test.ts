@@ -260,12 +260,12 @@ it.each([
   [7, 3],
 ])(
   'under rules %i, a snapshot has format %i and restores all of a store',
-  (rules, formatVersion) => {
+  (level, formatVersion) => {
     const counters = {
       version: 9,
       lastNumber: 8,
       release: 3,
-      rules,
+      rules: level,
       upgradedFrom: 2,
       tokenOffset: 5,
       lastMessage: 4,
@@ -296,8 +296,8 @@ it.each([
       ];
     };
     const [chunks, onRestored] = [[...writeInstancesSnapshot(store.freeze())], vi.fn()];
-    const releases = { hasMachine: () => true, newest: { indexes: new Map([['m', ['n']]]) } };
-    const reader = new InstancesSnapshotReader(releases as never, onRestored);
+    const codeVersions = { hasMachine: () => true, newest: { indexes: new Map([['m', ['n']]]) } };
+    const reader = new InstancesSnapshotReader(codeVersions as never, onRestored);
     for (const chunk of chunks) reader.push(chunk);
     reader.finish();
     const restored: InstanceStore = onRestored.mock.lastCall![0];
@@ -305,7 +305,7 @@ it.each([
     expect([chunks.length, restored.idle.lengthMax, restored.fieldIndex?.fields]).toEqual([
       3,
       recentLengthMax,
-      releases.newest.indexes,
+      codeVersions.newest.indexes,
     ]);
     expect(restored.get('m/a')).toBeInstanceOf(IdleInstance);
     expect(Buffer.from(chunks[0]!).toString()).toContain(`"formatVersion":${formatVersion}`);
@@ -324,11 +324,11 @@ it('idle states of any length share a chunk', () => {
   expect(chunks[0]).toBe(chunks[1]);
 });
 
-it.each([7, 8, 11])('a snapshot keeps the version of the machines beside rules %i', (rules) => {
-  const store = new InstanceStore({ version: 0, lastNumber: 0, release: 1, rules });
+it.each([7, 8, 11])('a snapshot keeps the version of the machines beside rules %i', (level) => {
+  const store = new InstanceStore({ version: 0, lastNumber: 0, release: 1, rules: level });
   const onRestored = vi.fn();
   const reader = new InstancesSnapshotReader(undefined, onRestored);
   for (const chunk of writeInstancesSnapshot(store.freeze())) reader.push(chunk);
   reader.finish();
-  expect(onRestored.mock.lastCall![0].counters).toMatchObject({ release: 1, rules });
+  expect(onRestored.mock.lastCall![0].counters).toMatchObject({ release: 1, rules: level });
 });

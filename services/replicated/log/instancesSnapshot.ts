@@ -22,7 +22,7 @@ import { supports } from '../../../actors/capabilities.js';
 import { encoder } from '../../../actors/wire/utf8.js';
 import type { Packed } from '../model/packing/pack.js';
 import { asBuffer } from '../model/packing/platformBuffer.js';
-import { decodeRelease, encodeRelease } from '../model/semanticsVersions.js';
+import { decodeVersions, encodeVersions } from '../model/semanticsVersions.js';
 import { Feeds } from '../model/state/feeds.js';
 import { isStoredHistory } from '../model/state/histories.js';
 import { IdleInstance, recentLengthMax } from '../model/state/idleInstances.js';
@@ -46,7 +46,7 @@ import { isNumberedMessage, isWatermark } from '../model/state/outbox.js';
 import { isRateRecord } from '../model/state/rateLedger.js';
 import { type PackedCharts, StoredCharts } from '../model/state/storedCharts.js';
 import { utf8Of } from '../model/state/textSegments.js';
-import type { Releases } from '../step/machineVersions.js';
+import type { CodeVersions } from '../step/machineVersions.js';
 
 const format = 'raftchart instances';
 const chunkLength = 64 * 1024;
@@ -113,13 +113,24 @@ class ChunkBuilder {
 }
 
 function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance> {
-  const { table, version, lastNumber, droppedMessages, lastRestore } = store;
+  const { table, version: revision, lastNumber, droppedMessages, lastRestore } = store;
   const { size } = table;
-  const { release, rules } = store;
-  const formatVersion = formatVersionOf(rules);
-  const versions = formatVersion < 4 ? { release: encodeRelease(store) } : { release, rules };
+  const { release: machinesVersion, rules: level } = store;
+  const formatVersion = formatVersionOf(level);
+  const versions =
+    formatVersion < 4
+      ? { release: encodeVersions(store) }
+      : { release: machinesVersion, rules: level };
   const charts = store.charts?.packed;
-  const header = { format, formatVersion, version, lastNumber, ...versions, size, charts };
+  const header = {
+    format,
+    formatVersion,
+    version: revision,
+    lastNumber,
+    ...versions,
+    size,
+    charts,
+  };
   const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
   const optional = { ...Object.fromEntries(counters), droppedMessages, lastRestore };
   yield `${JSON.stringify({ ...header, ...optional })}\n`;
@@ -134,12 +145,12 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
 }
 
 /** Each version of the semantics has a format of its own, so that an earlier release refuses it. */
-function formatVersionOf(rules: number): number {
-  if (supports(rules, 'safeCalls')) return 6;
-  if (supports(rules, 'keptMessages')) return 5;
-  if (supports(rules, 'inboxes')) return 4;
-  if (supports(rules, 'rejectionReasons')) return 3;
-  return supports(rules, 'loggedResults') ? 2 : 1;
+function formatVersionOf(level: number): number {
+  if (supports(level, 'safeCalls')) return 6;
+  if (supports(level, 'keptMessages')) return 5;
+  if (supports(level, 'inboxes')) return 4;
+  if (supports(level, 'rejectionReasons')) return 3;
+  return supports(level, 'loggedResults') ? 2 : 1;
 }
 
 /** The counters that are left out of the snapshot header if they are 0. */
@@ -188,7 +199,7 @@ export class UnreadableSnapshot extends Error {
 
 /** Restores a snapshot from chunks of any size. After an error, every call throws that error. */
 export class InstancesSnapshotReader implements IncrementalRestore {
-  readonly #releases: Releases | undefined;
+  readonly #codeVersions: CodeVersions | undefined;
   readonly #onRestored: (store: InstanceStore) => void;
   readonly #onChunk: ((store: InstanceStore) => void) | undefined;
   readonly #lines = new LineReader(lineBytesMax, (line) => this.#readLine(line));
@@ -202,11 +213,11 @@ export class InstancesSnapshotReader implements IncrementalRestore {
    * they may belong to any machine. `onChunk` receives the incomplete store after each chunk.
    */
   constructor(
-    releases: Releases | undefined,
+    codeVersions: CodeVersions | undefined,
     onRestored: (store: InstanceStore) => void,
     onChunk?: (store: InstanceStore) => void,
   ) {
-    this.#releases = releases;
+    this.#codeVersions = codeVersions;
     this.#onChunk = onChunk;
     this.#onRestored = onRestored;
   }
@@ -249,7 +260,7 @@ export class InstancesSnapshotReader implements IncrementalRestore {
     const fields = parseInstance(header, line.slice(tab + 1));
     const { machine: name } = parseAddress(fields.address);
     // An instance that an upgrade could not take over may belong to a removed machine.
-    const isUnknown = !this.#store.logsResults && this.#releases?.hasMachine(name) === false;
+    const isUnknown = !this.#store.logsResults && this.#codeVersions?.hasMachine(name) === false;
     if (isUnknown && fields.failure?.refusedBy === undefined) {
       const remedy = 'which this server does not replicate; add the machine';
       throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
@@ -267,19 +278,19 @@ export class InstancesSnapshotReader implements IncrementalRestore {
       const versions = `${String(header.formatVersion)}, and this release reads 1 to 6`;
       throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
-    const { version, lastNumber, size } = header;
-    const { release, rules } =
-      (header.formatVersion as number) >= 4 ? header : decodeRelease(header.release);
+    const { version: revision, lastNumber, size } = header;
+    const { release: machinesVersion, rules: level } =
+      (header.formatVersion as number) >= 4 ? header : decodeVersions(header.release);
     const optionalValues = optionalCounters.map((name) => header[name] ?? 0);
-    if (![version, lastNumber, header.release, rules, size, ...optionalValues].every(isCount)) {
+    if (![revision, lastNumber, header.release, level, size, ...optionalValues].every(isCount)) {
       throw new UnreadableSnapshot('its header has an invalid count');
     }
     this.#header = header;
     const charts = header.charts && new StoredCharts(header.charts);
-    this.#store = new InstanceStore({ ...header, release, rules, charts });
+    this.#store = new InstanceStore({ ...header, release: machinesVersion, rules: level, charts });
     // A restored instance is idle at once, so that its string dies young.
     this.#store.idle.lengthMax = 0;
-    this.#store.indexFields(this.#releases?.newest.indexes);
+    this.#store.indexFields(this.#codeVersions?.newest.indexes);
   }
 
   #readTrailer({ digest }: { readonly digest?: unknown }): void {
@@ -305,7 +316,7 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
     ? (header as unknown[])
     : [];
   const {
-    release = 1,
+    release: machinesVersion = 1,
     timers = emptyList,
     activities = emptyList,
     failure,
@@ -313,7 +324,7 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
     parent,
     layout,
   } = metadata as Partial<Instance>;
-  const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
+  const isInstance = typeof address === 'string' && isCount(version) && isCount(machinesVersion);
   const hasFailed = failure !== undefined;
   if (
     !isInstance ||
@@ -323,7 +334,17 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
   ) {
     throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
   }
-  const fields = { address, version, text, release, timers, activities, pause, parent, layout };
+  const fields = {
+    address,
+    version,
+    text,
+    release: machinesVersion,
+    timers,
+    activities,
+    pause,
+    parent,
+    layout,
+  };
   return hasFailed ? { ...fields, failure, reason: reason as Packed } : fields;
 }
 

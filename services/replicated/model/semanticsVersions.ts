@@ -63,22 +63,25 @@ export interface StoredVersions {
  * Encodes the version of the machines and the version of the step semantics (`rules`) in one
  * number. If `rules` is 1, the result equals the version of the machines.
  */
-export function encodeRelease({ release, rules }: StoredVersions): number {
-  return (rules - 1) * versionsMax + release;
+export function encodeVersions({ release: machinesVersion, rules: level }: StoredVersions): number {
+  return (level - 1) * versionsMax + machinesVersion;
 }
 
-export function decodeRelease(encoded: number): StoredVersions {
+export function decodeVersions(encoded: number): StoredVersions {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }
 
 /** The `release` of an `upgrade` command that has the field `rules`. */
-const separateRulesMark = encodeRelease({ release: 0, rules: capabilities.separateRules });
+const separateRulesMark = encodeVersions({ release: 0, rules: capabilities.separateRules });
 
 /** Returns the versions that an `upgrade` command names. */
-export function versionsOf({ release, rules }: UpgradeCommand): StoredVersions {
-  return release === separateRulesMark && Number.isSafeInteger(rules)
-    ? { release: 0, rules: rules! }
-    : decodeRelease(release);
+export function versionsOf({
+  release: machinesVersion,
+  rules: level,
+}: UpgradeCommand): StoredVersions {
+  return machinesVersion === separateRulesMark && Number.isSafeInteger(level)
+    ? { release: 0, rules: level! }
+    : decodeVersions(machinesVersion);
 }
 
 /**
@@ -89,9 +92,9 @@ export function semanticsUpgradeCommand(
   { semanticsLevel }: Pick<InstanceStore, 'semanticsLevel'>,
   featureLevel: number,
 ): SystemCommand | undefined {
-  const rules = Math.max(floorLevel, Math.min(featureLevel, newestSemantics));
-  return semanticsLevel < rules
-    ? { kind: 'upgrade', release: separateRulesMark, rules }
+  const level = Math.max(floorLevel, Math.min(featureLevel, newestSemantics));
+  return semanticsLevel < level
+    ? { kind: 'upgrade', release: separateRulesMark, rules: level }
     : undefined;
 }
 

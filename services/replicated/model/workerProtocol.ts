@@ -133,7 +133,7 @@ function isWorkerId(id: unknown): boolean {
 
 export function isHeartbeat({
   worker,
-  release,
+  release: machinesVersion,
   activities,
   keys = [],
   charts = '',
@@ -143,7 +143,7 @@ export function isHeartbeat({
 }: Heartbeat): boolean {
   const hasNames =
     Object(activities) === activities && Object.values(activities).every(Array.isArray);
-  const hasCounts = [release, concurrency, leaseMs].every(isCount);
+  const hasCounts = [machinesVersion, concurrency, leaseMs].every(isCount);
   return (
     isWorkerId(worker) &&
     hasNames &&

@@ -3,17 +3,17 @@ import { createMachine } from 'xstate';
 import { SimulatedInterrupter } from '../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { Replica } from '../log/replica.js';
 import { newestSemantics } from '../model/semanticsVersions.js';
-import { Releases } from '../step/machineVersions.js';
-import { releaseOf } from '../testSupport/drafts.fixture.js';
+import { CodeVersions } from '../step/machineVersions.js';
+import { versionCodeOf } from '../testSupport/drafts.fixture.js';
 import { chartsWith, emptyStore, put } from '../testSupport/stores.fixture.js';
 
 const machine = createMachine({ initial: 'a', states: { a: {} } });
-const migrating = releaseOf(machine, 2, (old) => ({ ...old, context: 'migrated' }));
+const migrating = versionCodeOf(machine, 2, (old) => ({ ...old, context: 'migrated' }));
 
 /** The log is at version 2, and its instance still at version 1. */
-function setUp(code = migrating, rules = newestSemantics) {
-  const [store, interrupter] = [emptyStore(rules), new SimulatedInterrupter()];
-  const replica = new Replica({ releases: new Releases([code]), interrupter });
+function setUp(code = migrating, level = newestSemantics) {
+  const [store, interrupter] = [emptyStore(level), new SimulatedInterrupter()];
+  const replica = new Replica({ codeVersions: new CodeVersions([code]), interrupter });
   replica.install(emptyStore());
   replica.chooseSemantics();
   replica.install(Object.assign(store, { machinesVersion: 2 }));
@@ -29,7 +29,7 @@ it.each([
 });
 
 it('a current or refused instance awaits no migration, and none needs one without migrate', () => {
-  const { views, store } = setUp(releaseOf(machine, 2));
+  const { views, store } = setUp(versionCodeOf(machine, 2));
   const refused = { failure: { timers: [], activities: [], refusedBy: 2 } };
   const tags = [{ release: 2 }, refused].map((each) => views.storedTagOf(put(store, 'm/k', each)));
   expect([tags, views.needsMigration(1)]).toEqual([[{ release: 2 }, { release: 1 }], false]);

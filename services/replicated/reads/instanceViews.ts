@@ -7,8 +7,8 @@ import { addressOf, type Instance } from '../model/state/instance.js';
 import {
   type InstanceQuery,
   type InstanceView,
-  type ReleaseTag,
   resolveAddress,
+  type VersionTag,
 } from '../model/state/instanceCommand.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import type { Catalog } from '../model/state/storedCharts.js';
@@ -17,9 +17,9 @@ import type { StepContext } from '../sandbox/stepContext.js';
 import { previewMigration } from '../step/adapting/previewMigration.js';
 import { MachineCode } from '../step/machineCode.js';
 import {
-  type MachineRelease,
+  type CodeVersions,
   migrationsFrom,
-  type Releases,
+  type VersionCode,
   versionedStateOf,
 } from '../step/machineVersions.js';
 import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
@@ -27,7 +27,7 @@ import { Watchers } from './changes/changeFeed.js';
 import type { InstanceUpdate } from './changes/watchable.js';
 
 export interface ViewsOptions {
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   readonly interrupter?: Interrupter | undefined;
   readonly isSimulated?: boolean | undefined;
 }
@@ -43,7 +43,7 @@ export class InstanceViews {
   wallMs: () => number = () => this.logTimeMs;
   code: MachineCode = new MachineCode(this);
   readonly watchers = new Watchers();
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   readonly isSimulated: boolean;
   #store = new InstanceStore();
   /** The timestamp of the most recently applied log entry, in ms. */
@@ -58,11 +58,11 @@ export class InstanceViews {
   /** The instances whose migration has timed out here, so that no read or check repeats it. */
   readonly #timeouts = new WeakMap<Instance, { version: number; error: Error }>();
 
-  constructor({ releases, isSimulated = false, interrupter }: ViewsOptions) {
+  constructor({ codeVersions, isSimulated = false, interrupter }: ViewsOptions) {
     this.interrupter = interrupter;
-    this.releases = releases;
+    this.codeVersions = codeVersions;
     this.isSimulated = isSimulated;
-    this.#store.indexFields(releases.newest.indexes);
+    this.#store.indexFields(codeVersions.newest.indexes);
   }
 
   get store(): InstanceStore {
@@ -71,14 +71,14 @@ export class InstanceViews {
 
   install(store: InstanceStore): void {
     this.#store = store;
-    this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
+    this.watchers.notifyAll(store.revision, (address) => this.updateOf(address));
   }
 
   /** Frees the instances until the next `install`. Watchers wait, and other reads are rejected. */
   dropStore(): void {
     this.#store = new InstanceStore(this.#store.counters);
     this.#store.isPlaceholder = true;
-    this.watchers.recent.reset(this.#store.version);
+    this.watchers.recent.reset(this.#store.revision);
   }
 
   assertReadable(): void {
@@ -87,39 +87,41 @@ export class InstanceViews {
   }
 
   /** Returns this server's code for the log's version. */
-  release(): MachineRelease {
-    return this.code.release();
+  versionCode(): VersionCode {
+    return this.code.versionCode();
   }
 
   /** Throws for an unknown machine or an invalid key. */
   addressOf(query: InstanceQuery): string {
     // During a deploy, a read may name a machine that only this server has.
-    const isOwn = !this.isInEntry && this.release().machines.has(query.machine);
-    const catalog = isOwn ? this.release() : this.catalog();
+    const isOwn = !this.isInEntry && this.versionCode().machines.has(query.machine);
+    const catalog = isOwn ? this.versionCode() : this.catalog();
     const { machine, key } = resolveAddress(query, catalog.machines);
     return addressOf(machine.name, key);
   }
 
   /** Returns the names of the machines that the log uses. It is the same on every server. */
   catalog(senderVersion?: number): Catalog {
-    return this.#store.charts ?? this.code.release(senderVersion);
+    return this.#store.charts ?? this.code.versionCode(senderVersion);
   }
 
   /** Returns the tag for an instance's state, which has its own version unless it is migrated. */
-  tagOf(instance: Instance | undefined): ReleaseTag {
+  tagOf(instance: Instance | undefined): VersionTag {
     if (instance === undefined || instance.release >= this.#store.machinesVersion)
-      return this.releaseTag;
-    return { ...this.storedTagOf(instance), ...(this.code.migratesReads && this.releaseTag) };
+      return this.versionTag;
+    return { ...this.storedTagOf(instance), ...(this.code.migratesReads && this.versionTag) };
   }
 
   /** Returns the tag for the result of `storedStateOf`. */
-  storedTagOf({ release, failure }: Instance): ReleaseTag {
+  storedTagOf({ release: machinesVersion, failure }: Instance): VersionTag {
     const isAwaiting =
-      release < this.#store.machinesVersion &&
+      machinesVersion < this.#store.machinesVersion &&
       !this.isInEntry &&
       this.code.showsStoredStates &&
       failure?.refusedBy === undefined;
-    return isAwaiting ? { release, awaitsMigration: true } : { release };
+    return isAwaiting
+      ? { release: machinesVersion, awaitsMigration: true }
+      : { release: machinesVersion };
   }
 
   storedStateOf(instance: Instance): PackedState {
@@ -127,7 +129,7 @@ export class InstanceViews {
   }
 
   /** The tag that is added to responses. It says which version of the machines the log uses. */
-  get releaseTag(): ReleaseTag {
+  get versionTag(): VersionTag {
     const { machinesVersion } = this.#store;
     return machinesVersion > 1 ? { release: machinesVersion } : {};
   }
@@ -143,7 +145,7 @@ export class InstanceViews {
   /** Whether states that were produced by machine version `version` need migrating before use. */
   needsMigration(version: number): boolean {
     if (version >= this.#store.machinesVersion || !this.code.migratesReads) return false;
-    return migrationsFrom(this.release(), version).length > 0;
+    return migrationsFrom(this.versionCode(), version).length > 0;
   }
 
   /** Returns an instance if watchers see its text as it is: without an error or a migration. */
@@ -156,8 +158,8 @@ export class InstanceViews {
   updateOf(address: string): InstanceUpdate {
     const instance = this.#store.get(address);
     const state = instance === undefined ? undefined : this.stateOf(instance);
-    const version = instance?.version ?? this.#store.version;
-    return { version, state, emitted: [], ...this.tagOf(instance) };
+    const revision = instance?.version ?? this.#store.revision;
+    return { version: revision, state, emitted: [], ...this.tagOf(instance) };
   }
 
   /** Returns monotonic time in ms. It stands still where no time limit applies, as in a search. */
@@ -166,29 +168,29 @@ export class InstanceViews {
   }
 
   /** Runs the code of `release` for a read or a check of an instance, within its time limit. */
-  runCheck<T>(release: MachineRelease, instance: Instance, compute: () => T): T {
+  runCheck<T>(versionCode: VersionCode, instance: Instance, compute: () => T): T {
     const known = this.#timeouts.get(instance);
-    if (known?.version === release.version) throw known.error;
+    if (known?.version === versionCode.version) throw known.error;
     try {
-      return withinTimeLimit(this.interrupter, release.stepTimeoutMs, compute);
+      return withinTimeLimit(this.interrupter, versionCode.stepTimeoutMs, compute);
     } catch (error) {
       if (error instanceof MigrationTimeout)
-        this.#timeouts.set(instance, { version: release.version, error });
+        this.#timeouts.set(instance, { version: versionCode.version, error });
       throw error;
     }
   }
 
   #migrate(instance: Instance): PackedState {
-    const release = this.release();
+    const versionCode = this.versionCode();
     if (!this.needsMigration(instance.release) || instance.failure?.hasTimedOut)
       return parseState(instance.text);
     const { code } = this;
     const context = code.stepContext(0);
     const migrate = (at: number) =>
-      code.semantics.migrate(release, versionedStateOf(instance), { ...context, at });
+      code.semantics.migrate(versionCode, versionedStateOf(instance), { ...context, at });
     if (this.isInEntry) return migrate(context.at);
     return previewMigration(parseState(instance.text), (offsetMs) =>
-      this.runCheck(release, instance, () => migrate(context.at + offsetMs)),
+      this.runCheck(versionCode, instance, () => migrate(context.at + offsetMs)),
     );
   }
 

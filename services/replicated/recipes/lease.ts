@@ -88,7 +88,9 @@ export class Lease implements AsyncDisposable {
     return Math.max(0, this.#sentMs + validForMs - clock.monotonicMs());
   }
 
-  /** Releases the lease. Idempotent, and never rejects: if the release fails, the lease expires. */
+  /**
+   * CodeVersions the lease. Idempotent, and never rejects: if the release fails, the lease expires.
+   */
   release(): Promise<void> {
     this.#endPromise ??= this.#release();
     return this.#endPromise;

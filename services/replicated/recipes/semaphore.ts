@@ -56,9 +56,9 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
     }
   /**
-   * Releases the permit with this token, if the client (`claim`) still holds it. Without a token,
-   * releases any permit that the client holds. Also removes the client from the queue. While nobody
-   * holds a permit, `execute` rejects the event as `unhandled`.
+   * CodeVersions the permit with this token, if the client (`claim`) still holds it. Without a
+   * token, releases any permit that the client holds. Also removes the client from the queue. While
+   * nobody holds a permit, `execute` rejects the event as `unhandled`.
    */
   | { readonly type: 'release'; readonly claim: string; readonly token?: number };
 

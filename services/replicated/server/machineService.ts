@@ -9,6 +9,7 @@ import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
+import { encoder } from '../../../actors/wire/utf8.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { adminFrontEnd } from '../../platform/host/adminFrontEnd.js';
 import { errorTextOf } from '../../platform/host/connections/commandOutcome.js';
@@ -39,7 +40,7 @@ const codec: Codec = {
   decode: (bytes) => jsonCodec.decode(withoutStamp(bytes, opcodes.stamp)),
 };
 
-const controlPrefix = new TextEncoder().encode('{"@shards":');
+const controlPrefix = encoder.encode('{"@shards":');
 
 const isError = (reply: Uint8Array): boolean => reply[0] === replyType.error;
 

@@ -2,10 +2,12 @@
  * Claims a data folder for machines. A server with the wrong state machine would reject every entry
  * of the log, and its first snapshot would then replace the data.
  */
+
 import { promisify } from 'node:util';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Recovered } from '../../../actors/store/logStore.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
+import { encoder } from '../../../actors/wire/utf8.js';
 import { type Entry, isCommandKind } from '../../../machines/state/entry.js';
 import { hasMachinesMarker, machinesMarkerOf } from '../../platform/host/nodeDataFolder.js';
 import { writeAtomically } from '../../platform/operations/backup/nodeBackupFile.js';
@@ -31,7 +33,7 @@ export async function claimFolder(folder: string, { mayHaveSnapshot = false } = 
 
 export async function writeMachinesMarker(folder: string): Promise<void> {
   const text = 'This folder holds replicated machines: serve it with --machines.\n';
-  await writeAtomically(machinesMarkerOf(folder), [new TextEncoder().encode(text)]);
+  await writeAtomically(machinesMarkerOf(folder), [encoder.encode(text)]);
 }
 
 function isJsonIfCommand({ kind, bytes }: Entry): boolean {

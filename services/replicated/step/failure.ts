@@ -117,19 +117,19 @@ export function inactiveInstanceError({
 
 export function describeFailure(
   { address, reason }: Instance,
-  release: Migrations,
+  versionCode: Migrations,
 ): FailedInstance {
-  return { ...publicAddressOf(release, address), error: unpackError(reason).message };
+  return { ...publicAddressOf(versionCode, address), error: unpackError(reason).message };
 }
 
 const reportedFailuresMax = 100;
 
 /** Returns the number of failed instances, with details for up to `reportedFailuresMax` of them. */
-export function listFailures(store: InstanceStore, release: Migrations): Failures {
+export function listFailures(store: InstanceStore, versionCode: Migrations): Failures {
   const { failed } = store;
   const addresses = [...failed].slice(0, reportedFailuresMax);
   return {
     count: failed.size,
-    first: addresses.map((address) => describeFailure(store.get(address)!, release)),
+    first: addresses.map((address) => describeFailure(store.get(address)!, versionCode)),
   };
 }

@@ -19,12 +19,12 @@ import { ConversionCheck } from './adapting/droppedConversions.js';
 import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceDraft.js';
 import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
-import { type MachineRelease, publicNameOf, type Releases } from './machineVersions.js';
+import { type CodeVersions, publicNameOf, type VersionCode } from './machineVersions.js';
 import type { MachineStep } from './stepRunner.js';
 import { beginWithKey, missingRejection } from './workflows.js';
 
 export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   readonly isSimulated: boolean;
   readonly store: InstanceStore;
   readonly logTimeMs: number;
@@ -45,27 +45,27 @@ export class MachineCode {
     if (step.isImplicit) this.assertCreatable(step.address);
     const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
     const options = this.draftOptions(seed, lastNumber);
-    const [release, { address }] = [this.release(), base];
-    if (delivery !== undefined) return stepDraft(release, base, delivery, options);
+    const [versionCode, { address }] = [this.versionCode(), base];
+    if (delivery !== undefined) return stepDraft(versionCode, base, delivery, options);
     const { machine, key } = parseAddress(address);
     this.assertNewKey(key, step.origin);
     if (!step.isImplicit || !this.observesInput(machine))
-      return beginDraft(release, address, input, options, step.origin);
+      return beginDraft(versionCode, address, input, options, step.origin);
     return beginWithKey(
       key,
-      (value) => beginDraft(release, address, { value }, options),
-      () => missingRejection(address, publicNameOf(release, machine), 'needsInput'),
+      (value) => beginDraft(versionCode, address, { value }, options),
+      () => missingRejection(address, publicNameOf(versionCode, machine), 'needsInput'),
     );
   };
 
   /** Only earlier semantics start a log at the version of its first command's sender. */
-  release(_senderVersion?: number): MachineRelease {
-    return this.host.releases.codeFor(this.host.store.machinesVersion);
+  versionCode(_senderVersion?: number): VersionCode {
+    return this.host.codeVersions.codeFor(this.host.store.machinesVersion);
   }
 
   /** Whether a read shows migrated states. No result of an entry may depend on a server's code. */
   get migratesReads(): boolean {
-    return !this.host.isInEntry && this.release().version === this.host.store.machinesVersion;
+    return !this.host.isInEntry && this.versionCode().version === this.host.store.machinesVersion;
   }
 
   /** Whether a reader can be given a state that awaits its migration. */
@@ -119,10 +119,10 @@ export class MachineCode {
     value: Packed,
     seed: number,
   ): Checkpoint {
-    const [release, from] = [this.release(), claim!.release!];
-    new ConversionCheck(this.host.store.charts, release, address).actor('checkpoint', from);
+    const [versionCode, from] = [this.versionCode(), claim!.release!];
+    new ConversionCheck(this.host.store.charts, versionCode, address).actor('checkpoint', from);
     const child = parseState(text).actors?.find(({ number }) => number === actor);
-    return new PayloadConverter(release, address, this.stepContext(seed)).checkpoint(
+    return new PayloadConverter(versionCode, address, this.stepContext(seed)).checkpoint(
       value,
       from,
       child,
@@ -131,9 +131,10 @@ export class MachineCode {
 
   /** Throws unless an event or a message may create this instance. */
   protected assertCreatable(address: string): void {
-    const [release, { machine }] = [this.release(), parseAddress(address)];
-    const cause = release.explicitMachines?.get(machine);
-    if (cause !== undefined) throw missingRejection(address, publicNameOf(release, machine), cause);
+    const [versionCode, { machine }] = [this.versionCode(), parseAddress(address)];
+    const cause = versionCode.explicitMachines?.get(machine);
+    if (cause !== undefined)
+      throw missingRejection(address, publicNameOf(versionCode, machine), cause);
   }
 
   /**
@@ -147,25 +148,25 @@ export class MachineCode {
   }
 
   protected observesInput(machine: string): boolean {
-    return this.release().observedMachines?.has(machine) === true;
+    return this.versionCode().observedMachines?.has(machine) === true;
   }
 
   protected withCurrentPayload(step: MachineStep): MachineStep {
     const { base, delivery, input, seed } = step;
-    const [release, from] = [this.release(), (delivery ?? input)?.from];
+    const [versionCode, from] = [this.versionCode(), (delivery ?? input)?.from];
     const { charts } = this.host.store;
-    if (from === undefined || from >= release.version) return step;
+    if (from === undefined || from >= versionCode.version) return step;
     if (charts?.hasConversions) {
-      const check = new ConversionCheck(charts, release, base.address);
+      const check = new ConversionCheck(charts, versionCode, base.address);
       if (delivery === undefined) check.startInput(from);
       else check.event(delivery.event, from);
     }
-    if (!convertsPayloads(release, from)) return step;
-    const converter = new PayloadConverter(release, base.address, this.stepContext(seed));
+    if (!convertsPayloads(versionCode, from)) return step;
+    const converter = new PayloadConverter(versionCode, base.address, this.stepContext(seed));
     if (delivery === undefined)
       return {
         ...step,
-        input: { value: converter.startInput(input!.value, from), from: release.version },
+        input: { value: converter.startInput(input!.value, from), from: versionCode.version },
       };
     const receiver = () => parseState(base.text).actors?.find((it) => it.number === delivery.to);
     return {
@@ -178,7 +179,7 @@ export class MachineCode {
     return this.host.isEvaluating || !this.host.isInEntry;
   }
 
-  protected get finalKeptMs(): MachineRelease['finalKeptMs'] {
-    return this.release().finalKeptMs;
+  protected get finalKeptMs(): VersionCode['finalKeptMs'] {
+    return this.versionCode().finalKeptMs;
   }
 }

@@ -17,9 +17,9 @@ const childIds = [
 const family = { ...root, childIds, actors: [childMachine, reducer] };
 
 function migrated(state: object, migrate: (old: any, from: number) => any, fields: object = {}) {
-  const release = { version: 3, migrate, traps: false, ...fields };
+  const versionCode = { version: 3, migrate, traps: false, ...fields };
   const versioned = { address: 'm/k', state: state as never, from: 1 };
-  return migrateState(release, versioned, { at: 0, seed: 0, runsOnce: true });
+  return migrateState(versionCode, versioned, { at: 0, seed: 0, runsOnce: true });
 }
 
 it('each migration of a chain learns the version of the one before it', () => {

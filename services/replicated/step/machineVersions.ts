@@ -102,8 +102,8 @@ export interface Migrations {
 }
 
 /** One version of the machines, with every option that affects a step. */
-export interface MachineRelease extends Migrations {
-  readonly earlier?: MachineRelease | undefined;
+export interface VersionCode extends Migrations {
+  readonly earlier?: VersionCode | undefined;
   /** The indexed fields of the contexts, by the stored name of their machine. */
   readonly indexes?: ReadonlyMap<string, readonly string[]>;
   readonly feeds?: FeedSettings;
@@ -140,26 +140,26 @@ export function publicAddressOf(release: Names, address: string) {
 
 /** Returns the versions whose `migrate` converts a state of version `from`, oldest first. */
 export function migrationsFrom(
-  release: Migrations | undefined,
+  versionCode: Migrations | undefined,
   from: number,
 ): readonly Migrations[] {
-  if (release === undefined || from >= release.version) return [];
-  const earlier = migrationsFrom(release.earlier, from);
-  return release.migrate === undefined ? earlier : [...earlier, release];
+  if (versionCode === undefined || from >= versionCode.version) return [];
+  const earlier = migrationsFrom(versionCode.earlier, from);
+  return versionCode.migrate === undefined ? earlier : [...earlier, versionCode];
 }
 
-export class Releases {
+export class CodeVersions {
   /** Set by the development server, which runs its newest machines at any version of the log. */
   isDevelopment = false;
   /** Set by `raftchart dev`: the wall time at which a file of the machines was last saved. */
   editedAtMs = 0;
-  readonly newest: MachineRelease;
-  readonly #byVersion: ReadonlyMap<number, MachineRelease>;
+  readonly newest: VersionCode;
+  readonly #byVersion: ReadonlyMap<number, VersionCode>;
 
   /** `releases` must have at least one version of the machines, and be sorted newest first. */
-  constructor(releases: readonly MachineRelease[]) {
-    this.newest = releases[0]!;
-    this.#byVersion = new Map(releases.map((release) => [release.version, release]));
+  constructor(codes: readonly VersionCode[]) {
+    this.newest = codes[0]!;
+    this.#byVersion = new Map(codes.map((code) => [code.version, code]));
   }
 
   get hasTimeLimit(): boolean {
@@ -172,11 +172,11 @@ export class Releases {
   }
 
   /** Returns the machines that this server would run on a log at this version. */
-  codeFor(version: number): MachineRelease {
+  codeFor(version: number): VersionCode {
     return (this.isDevelopment ? undefined : this.#byVersion.get(version)) ?? this.newest;
   }
 
-  all(): readonly MachineRelease[] {
+  all(): readonly VersionCode[] {
     return [...this.#byVersion.values()];
   }
 
@@ -192,9 +192,9 @@ export class Releases {
   }
 
   /** Returns the machines of this version. Throws {@link CannotApply} if this server lacks them. */
-  get(version: number): MachineRelease {
-    const release = this.#byVersion.get(version);
-    if (release !== undefined) return release;
+  get(version: number): VersionCode {
+    const versionCode = this.#byVersion.get(version);
+    if (versionCode !== undefined) return versionCode;
     const versions = [...this.#byVersion.keys()].toReversed().join(' and ');
     const isNewer = version > this.newest.version;
     const remedy = isNewer
@@ -218,9 +218,9 @@ export interface VersionedState {
 export function versionedStateOf({
   address,
   text,
-  release,
+  release: machinesVersion,
 }: Pick<Instance, 'address' | 'text' | 'release'>): VersionedState {
-  return { address, state: parseState(text), from: release };
+  return { address, state: parseState(text), from: machinesVersion };
 }
 
 /**
@@ -228,14 +228,14 @@ export function versionedStateOf({
  * propagate.
  */
 export function migrateState(
-  release: Migrations,
+  versionCode: Migrations,
   versioned: VersionedState,
   context: StepContext,
 ): PackedState {
   const { address } = versioned;
   let { from } = versioned;
   let state = withSharedObjects(versioned.state);
-  for (const link of migrationsFrom(release, from)) {
+  for (const link of migrationsFrom(versionCode, from)) {
     const extension = keepingIdentity(withPlaceholders);
     const findChanged = watchShared(state, extension);
     const migrate = prepareMigration(link, { address, state, from }, extension, context.runsOnce);
@@ -256,14 +256,14 @@ export function migrateState(
  * that every server runs must keep its result, so it leaves `hasAllChildren` off.
  */
 export function prepareMigration(
-  release: Migrations,
+  versionCode: Migrations,
   { address, state, from }: VersionedState,
   extension: Extension | undefined,
   hasAllChildren = false,
 ): () => PackedState {
-  const { migrate } = release;
+  const { migrate } = versionCode;
   const migration = new Migration(state, extension, hasAllChildren);
-  const old: OldInstance = { ...publicAddressOf(release, address), ...migration.unpackRoot() };
+  const old: OldInstance = { ...publicAddressOf(versionCode, address), ...migration.unpackRoot() };
   return () => migration.packRoot(migrate!(old, from));
 }
 

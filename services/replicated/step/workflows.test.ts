@@ -6,7 +6,7 @@ import { definitionOf, replicate } from '../replicate.js';
 const causeOf = (config: object, options?: object) =>
   definitionOf(
     replicate({ m: createMachine(config) }, options),
-  ).releases.newest.explicitMachines!.get('m');
+  ).codeVersions.newest.explicitMachines!.get('m');
 
 const ending = { initial: 'a', states: { a: {}, b: { type: 'final' } } };
 const endless = { initial: 'a', states: { a: {} } };

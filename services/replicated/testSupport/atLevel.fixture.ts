@@ -5,7 +5,7 @@ import { floorLevel } from '../../../actors/capabilities.js';
 import { boundMembers } from '../../platform/sharding/shardable/delegateMembers.js';
 import type { Instances } from '../instances.js';
 import { attachSearch } from '../leader/searchHooks.js';
-import { encodeRelease } from '../model/semanticsVersions.js';
+import { encodeVersions } from '../model/semanticsVersions.js';
 import type { Replicated } from '../replicate.js';
 
 /** Below the floor, these servers write a log like an earlier release's, to test its replay. */
@@ -45,6 +45,6 @@ export function leadAtAnyLevel(instances: Instances, context: LeaderContext<any>
 }
 
 /** Returns the command with which a release below the floor adopted its rules. */
-export function adoptionOf(rules: number): object {
-  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules }) };
+export function adoptionOf(level: number): object {
+  return { duty: 'upgrade', release: encodeVersions({ release: 0, rules: level }) };
 }

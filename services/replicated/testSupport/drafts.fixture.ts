@@ -17,20 +17,20 @@ import {
   removeTimer,
   stepDraft,
 } from '../step/evaluation/instanceDraft.js';
-import type { MachineRelease, Migrate } from '../step/machineVersions.js';
+import type { Migrate, VersionCode } from '../step/machineVersions.js';
 
-export function releaseOf(
+export function versionCodeOf(
   machine: AnyStateMachine,
   version = 1,
   migrate?: Migrate,
-): MachineRelease {
+): VersionCode {
   const options = { input: () => ({ path: '' }), traps: undefined, effects: 'leader' } as const;
   const machines = new Map([['m', new HostedMachine({ name: 'm', machine, ...options })]]);
   return { finalKeptMs: () => 0, stepTimeoutMs: 500, version, machines, migrate, traps: undefined };
 }
 
 export class DraftedInstance {
-  release: MachineRelease;
+  versionCode: VersionCode;
   rules: number;
   nowMs = 1_000;
   stored!: DraftBase;
@@ -39,14 +39,14 @@ export class DraftedInstance {
   #lastNumber = 0;
   #stepCount = 0;
 
-  constructor(release: MachineRelease, rules = newestSemantics) {
-    this.release = release;
-    this.rules = rules;
-    this.store(beginDraft(release, 'm/k', undefined, this.options()));
+  constructor(versionCode: VersionCode, level = newestSemantics) {
+    this.versionCode = versionCode;
+    this.rules = level;
+    this.store(beginDraft(versionCode, 'm/k', undefined, this.options()));
   }
 
   get snapshot() {
-    const { original } = this.release.machines.get('m')!.chart;
+    const { original } = this.versionCode.machines.get('m')!.chart;
     return resolveSnapshot(original, parseState(this.stored.text));
   }
 
@@ -79,7 +79,7 @@ export class DraftedInstance {
   }
 
   deliver(delivery: Delivery, base = this.stored): ComputedDraft {
-    return this.store(stepDraft(this.release, base, delivery, this.options()));
+    return this.store(stepDraft(this.versionCode, base, delivery, this.options()));
   }
 
   fireNextTimer(): ComputedDraft {

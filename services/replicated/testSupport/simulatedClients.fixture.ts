@@ -157,8 +157,8 @@ export class Program {
     const machine = this.#machines[name]!;
     const hosted = new HostedMachine({ name, machine, input: () => ({ key }), traps: true });
     const { client: connection, clock } = this;
-    const release = { version: 1, migrate: undefined, traps: true };
-    return replicatedLogic({ connection, hosted, machine, key, clock, release });
+    const versionCode = { version: 1, migrate: undefined, traps: true };
+    return replicatedLogic({ connection, hosted, machine, key, clock, versionCode });
   }
 
   /** Pauses the program, like SIGSTOP. */

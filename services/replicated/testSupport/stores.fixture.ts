@@ -15,8 +15,8 @@ export function stateJson(context: unknown = {}, value: unknown = 'a'): string {
   return JSON.stringify({ status: 'active', value, context });
 }
 
-export function emptyStore(rules: number = newestSemantics): InstanceStore {
-  return new InstanceStore({ version: 0, lastNumber: 0, release: 1, rules });
+export function emptyStore(level: number = newestSemantics): InstanceStore {
+  return new InstanceStore({ version: 0, lastNumber: 0, release: 1, rules: level });
 }
 
 /** Creates or replaces an instance. */

@@ -302,7 +302,7 @@ class WebUsers {
   async create(user: number): Promise<void> {
     const [dice, { store }] = [this.#dice, this.#group];
     const mayStart = dice.oneIn(2);
-    const key = `${mayStart ? 'new' : 'unstartable'}${store.version}`;
+    const key = `${mayStart ? 'new' : 'unstartable'}${store.revision}`;
     const start = dice.pick([undefined, 'strict', false, 'strictExisting'] as const);
     const flags = { start, strict: dice.oneIn(2), isBrief: dice.oneIn(2) };
     const events = [{ type: 'add', n: 7 }];
@@ -319,7 +319,7 @@ class WebUsers {
     const cursors = dice.subset(1, 2, [...this.#changes]).map(([key, changes]) => {
       const after = dice.oneIn(4)
         ? dice.pick([undefined, ...changes])?.version
-        : dice.between(changes.at(-1)!.version, store.version + 1);
+        : dice.between(changes.at(-1)!.version, store.revision + 1);
       return { machine: 'm', key, after };
     });
     const waitMs = dice.pick([0, 100, 60_000, 60_000]);
@@ -388,7 +388,7 @@ class WebUsers {
     const { text } = await this.#post(0, { op: 'send', key, id: 'cut', events: [{ type: 'add' }] });
     checkEqual(`the code for ${reason}`, JSON.parse(text).error?.code, code);
     const cursors = [
-      { machine: 'm', key, after: this.#dice.pick([undefined, this.#group.store.version]) },
+      { machine: 'm', key, after: this.#dice.pick([undefined, this.#group.store.revision]) },
     ];
     const exchange = await this.#post(0, { op: 'poll', waitMs: 1_000, cursors });
     await this.#group.clock.pass(1_000);

@@ -14,7 +14,7 @@ import { emptyStore, putActivity, scriptedLeader } from '../../testSupport/store
 import { ActivityRun, describeThrown, type OfferedAttempt } from './activityRun.js';
 
 /** Starts an attempt whose proposals never commit. */
-function start(logic: AnyActorLogic | undefined, rules = newestSemantics) {
+function start(logic: AnyActorLogic | undefined, level = newestSemantics) {
   const clock = new ManualClock();
   const proposed: SystemCommand[] = [];
   const refusals: (() => void)[] = [];
@@ -24,7 +24,7 @@ function start(logic: AnyActorLogic | undefined, rules = newestSemantics) {
   const run = new ActivityRun(
     {
       clock,
-      getSemanticsLevel: () => rules,
+      getSemanticsLevel: () => level,
       findActivity: () => undefined,
       propose: (command, done) => {
         proposed.push(command);
@@ -95,14 +95,14 @@ it.each([
 });
 
 describe('a run', () => {
-  function begin(logic: AnyActorLogic, fields: object = {}, rules: number = newestSemantics) {
+  function begin(logic: AnyActorLogic, fields: object = {}, level: number = newestSemantics) {
     const [leader, attempts, onAttemptEnded] = [scriptedLeader(), [] as OfferedAttempt[], vi.fn()];
     const claim = { term: 1, token: 7, reports: 0 };
     const claimed = putActivity(emptyStore(), 1, { claim, ...fields });
     const run = new ActivityRun(
       {
         ...leader.leaderContext,
-        getSemanticsLevel: () => rules,
+        getSemanticsLevel: () => level,
         findActivity: () => claimed.activity,
         onAttemptEnded,
         intercept: (attempt) => attempts.push(attempt) > 0 && !!activityDefinitionOf(logic),

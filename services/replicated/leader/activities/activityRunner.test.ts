@@ -175,7 +175,7 @@ function lead(options: ActivityOptions<AnyConcurrency> = {}, overrides: object =
     for (settle(); leader.pending[0]?.kind === 'claim'; leader.end()) {
       for (const claimed of claimActivities(store, leader.pending[0], {
         term: 1,
-        index: store.version,
+        index: store.revision,
         at: 0,
       }))
         runner.start(claimed);

@@ -63,7 +63,7 @@ function elect(
     for (let entry = 0; entry < 3; entry++) runner.reconcile();
     const [command] = leader.pending;
     if (command?.kind === 'claim') {
-      const entry = { term: 1, index: store.version, at: 0 };
+      const entry = { term: 1, index: store.revision, at: 0 };
       for (const pending of claimActivities(store, command, entry)) {
         claimed.push(pending.activity.number);
         runner.start(pending);

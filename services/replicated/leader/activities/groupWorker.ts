@@ -13,7 +13,7 @@ import {
   heartbeatMsOf,
   workerLimits,
 } from '../../model/workerProtocol.js';
-import { publicAddressOf, type Releases } from '../../step/machineVersions.js';
+import { type CodeVersions, publicAddressOf } from '../../step/machineVersions.js';
 import { ActivityRun, type RunOptions } from './activityRun.js';
 import { type CommandPort, executeAt, proposerAt } from './workerPort.js';
 
@@ -26,7 +26,7 @@ export interface WorkerPort extends CommandPort {
 export interface GroupWorkerOptions
   extends Pick<RunOptions, 'clock' | 'onAttemptEnded' | 'onActionError' | 'intercept'>,
     Pick<Heartbeat, 'worker' | 'concurrency' | 'leaseMs' | 'charts' | 'texts' | 'startedAtMs'> {
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   /** The logic of the activities of all those versions, by their keys. */
   readonly logicByKey: ReadonlyMap<string, AnyActorLogic>;
   readonly port: WorkerPort;
@@ -45,7 +45,7 @@ export class GroupWorker {
   readonly #runOptions: RunOptions;
   readonly #attempts = new Map<number, Attempt>();
   #heartbeat: Heartbeat;
-  #version = 0;
+  #revision = 0;
   /** The group's semantics, as far as its claims show them. */
   #semanticsLevel: number = floorLevel;
   #cancelHeartbeat: Cancel | undefined;
@@ -55,14 +55,17 @@ export class GroupWorker {
   #isStopped = false;
 
   constructor(options: GroupWorkerOptions) {
-    const { worker, concurrency, leaseMs, releases, clock } = options;
-    const [release, activities] = [releases.newest.version, activityNamesOf(releases)];
+    const { worker, concurrency, leaseMs, codeVersions, clock } = options;
+    const [machinesVersion, activities] = [
+      codeVersions.newest.version,
+      activityNamesOf(codeVersions),
+    ];
     this.#options = options;
     const keys = [...options.logicByKey.keys()];
     this.#heartbeat = {
       kind: 'heartbeat',
       worker,
-      release,
+      release: machinesVersion,
       activities,
       keys,
       takesOffers: true,
@@ -74,7 +77,7 @@ export class GroupWorker {
     };
     this.#runOptions = {
       ...options,
-      instanceAt: (address) => publicAddressOf(releases.newest, address),
+      instanceAt: (address) => publicAddressOf(codeVersions.newest, address),
       getSemanticsLevel: () => this.#semanticsLevel,
       findActivity: (number) => this.#attempts.get(number)?.activity,
       propose: proposerAt(options.port, clock, (number) => this.#attempts.get(number)?.run),
@@ -118,7 +121,7 @@ export class GroupWorker {
   }
 
   #sendHeartbeats(): void {
-    const knownVersion = this.#version;
+    const knownRevision = this.#revision;
     this.#execute(this.#heartbeat, (result) => {
       if (this.#isStopped) return;
       this.#cancelHeartbeat = this.#options.clock.schedule(heartbeatMsOf(this.#heartbeat), () =>
@@ -126,10 +129,10 @@ export class GroupWorker {
       );
       if (result?.version === undefined) return;
       // The version falls only if the group was reset or restored, which voids all claims.
-      if (this.#cancelWatch !== undefined && result.version >= knownVersion) return;
+      if (this.#cancelWatch !== undefined && result.version >= knownRevision) return;
       this.#cancelWatch?.();
       this.#abortAll('its group was reset');
-      this.#version = result.version;
+      this.#revision = result.version;
       this.#semanticsLevel = floorLevel;
       this.#watchClaims();
     });
@@ -140,26 +143,36 @@ export class GroupWorker {
     const known = [...this.#attempts.values()].map(
       ({ activity: { number, claim } }) => [number, claim!.token, claim!.reports ?? 0] as const,
     );
-    this.#cancelWatch = port.watch({ claimsOf: worker, after: this.#version, known }, (changes) => {
-      if (changes === undefined) {
-        this.#cancelWatch = scheduleRetry(clock, 'proposal', () => this.#watchClaims());
-        return;
-      }
-      this.#apply(changes);
-      this.#watchClaims();
-      const onDrained = this.#onDrained;
-      if (onDrained === undefined || this.#attempts.size > 0) return;
-      this.#onDrained = undefined;
-      onDrained();
-    });
+    this.#cancelWatch = port.watch(
+      { claimsOf: worker, after: this.#revision, known },
+      (changes) => {
+        if (changes === undefined) {
+          this.#cancelWatch = scheduleRetry(clock, 'proposal', () => this.#watchClaims());
+          return;
+        }
+        this.#apply(changes);
+        this.#watchClaims();
+        const onDrained = this.#onDrained;
+        if (onDrained === undefined || this.#attempts.size > 0) return;
+        this.#onDrained = undefined;
+        onDrained();
+      },
+    );
   }
 
-  #apply({ version, release, rules = 0, changed, ended, codes }: ClaimChanges): void {
+  #apply({
+    version: revision,
+    release: machinesVersion,
+    rules: level = 0,
+    changed,
+    ended,
+    codes,
+  }: ClaimChanges): void {
     const abort = (number: number): void => {
       this.#attempts.get(number)?.run?.stop(codes?.[number] ?? 'ACTIVITY_REASSIGNED');
       this.#attempts.delete(number);
     };
-    this.#version = version;
+    this.#revision = revision;
     for (const number of ended) abort(number);
     for (const { address, activity } of changed) {
       const known = this.#attempts.get(activity.number);
@@ -168,8 +181,12 @@ export class GroupWorker {
         continue;
       }
       abort(activity.number);
-      this.#semanticsLevel = Math.max(this.#semanticsLevel, rules);
-      const attempt = { address, activity, logic: this.#logicOf(address, activity, release) };
+      this.#semanticsLevel = Math.max(this.#semanticsLevel, level);
+      const attempt = {
+        address,
+        activity,
+        logic: this.#logicOf(address, activity, machinesVersion),
+      };
       this.#attempts.set(activity.number, attempt);
       if (!activity.claim!.isOffer) this.#run(attempt, activity);
     }
@@ -215,17 +232,17 @@ export class GroupWorker {
     { claim, source }: Activity,
     version: number,
   ): AnyActorLogic | undefined {
-    const { releases, logicByKey } = this.#options;
+    const { codeVersions, logicByKey } = this.#options;
     if (claim!.key !== undefined) return logicByKey.get(claim!.key);
-    return [releases.codeFor(version), ...releases.all()]
+    return [codeVersions.codeFor(version), ...codeVersions.all()]
       .map(({ machines }) => machines.get(parseAddress(address).machine)?.activityLogic(source))
       .find(Boolean);
   }
 }
 
-function activityNamesOf(releases: Releases): Heartbeat['activities'] {
+function activityNamesOf(codeVersions: CodeVersions): Heartbeat['activities'] {
   const byMachine = new Map<string, readonly string[]>();
-  for (const [machine, { chart }] of releases.all().flatMap(({ machines }) => [...machines])) {
+  for (const [machine, { chart }] of codeVersions.all().flatMap(({ machines }) => [...machines])) {
     const names = new Set(byMachine.get(machine));
     const logics = new Set<AnyActorLogic | undefined>([chart.original]);
     for (const parent of logics) {

@@ -16,7 +16,7 @@ import { hashOfId } from '../../model/state/ids/idHash.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import type { Interrupter } from '../../sandbox/interrupter.js';
 import { activityDefinitionOf, type RateOptions } from '../../step/activity.js';
-import type { MachineRelease } from '../../step/machineVersions.js';
+import type { VersionCode } from '../../step/machineVersions.js';
 import { type Keyed, keysOf } from './concurrencyKeys.js';
 
 const marginMsMax = 100;
@@ -70,17 +70,17 @@ export class RatePolicy {
   }
 }
 
-const policiesByCode = new WeakMap<MachineRelease, ReadonlyMap<unknown, RatePolicy>>();
+const policiesByCode = new WeakMap<VersionCode, ReadonlyMap<unknown, RatePolicy>>();
 
 /** Returns undefined for logic without a `rate`. */
-export function ratePolicyOf(code: MachineRelease, logic: unknown): RatePolicy | undefined {
+export function ratePolicyOf(code: VersionCode, logic: unknown): RatePolicy | undefined {
   if (activityDefinitionOf(logic)?.rate === undefined) return undefined;
   if (!policiesByCode.has(code)) policiesByCode.set(code, policiesOf(code));
   return policiesByCode.get(code)!.get(logic);
 }
 
 /** An activity may have several names. Every server counts it under the alphabetically first. */
-function policiesOf({ machines, stepTimeoutMs }: MachineRelease): ReadonlyMap<unknown, RatePolicy> {
+function policiesOf({ machines, stepTimeoutMs }: VersionCode): ReadonlyMap<unknown, RatePolicy> {
   const [policies, visited] = [new Map<unknown, RatePolicy>(), new Set<unknown>()];
   type Named = readonly [name: string, logic: AnyActorLogic | undefined];
   const visit = (children: Iterable<Named>, path: string): void => {

@@ -32,12 +32,15 @@ export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): Ne
   };
 }
 
-export function canRun({ activities, keys = [], release }: Heartbeat, needed: NeededCode): boolean {
+export function canRun(
+  { activities, keys = [], release: machinesVersion }: Heartbeat,
+  needed: NeededCode,
+): boolean {
   const { machine, name, key, placedKey = key } = needed;
-  if (release < needed.release || !Object.hasOwn(activities, machine)) return false;
+  if (machinesVersion < needed.release || !Object.hasOwn(activities, machine)) return false;
   if (placedKey) return keys.includes(placedKey);
   const hasVersion =
-    release === needed.release || keys.some((it) => it.startsWith(`${needed.release} `));
+    machinesVersion === needed.release || keys.some((it) => it.startsWith(`${needed.release} `));
   return hasVersion && activities[machine]!.includes(name);
 }
 
@@ -50,15 +53,21 @@ export function isResponsible(heartbeat: Heartbeat, needed: NeededCode): boolean
 
 /** Lists what a worker cannot run of the machines that it has, as `machine/activity`. */
 export function activitiesLackedBy(heartbeat: Heartbeat, store: InstanceStore): string[] {
-  const { machinesVersion: release, charts } = store;
+  const { machinesVersion: machinesVersion, charts } = store;
   const lackedIn = (chart: StoredChart): string[] =>
     [...activityKeysOf(chart).keys()].flatMap((source) => {
-      const key = activityKeyOf(chart, release, source);
+      const key = activityKeyOf(chart, machinesVersion, source);
       const placedKey = key && placedKeyOf(chart, key, source);
-      const needed = { machine: chart.name, name: logicNameOf(source), release, key, placedKey };
+      const needed = {
+        machine: chart.name,
+        name: logicNameOf(source),
+        release: machinesVersion,
+        key,
+        placedKey,
+      };
       return canRun(heartbeat, needed) ? [] : `${chart.publicName}/${needed.name}`;
     });
-  if (charts === undefined || release === 0) return [];
+  if (charts === undefined || machinesVersion === 0) return [];
   return [...charts.machines.values()]
     .filter(({ name }) => Object.hasOwn(heartbeat.activities, name))
     .flatMap(lackedIn);

@@ -184,7 +184,7 @@ function dispatch(
   const holders = (ms = 0): string => {
     for (leader.clock.advance(ms); leader.pending.length > 0; leader.end()) {
       for (const each of leader.pending[0].assignments) {
-        assignActivity(store, accepted(each), { term: 2, index: 100 + store.version, at: 0 });
+        assignActivity(store, accepted(each), { term: 2, index: 100 + store.revision, at: 0 });
         dispatcher.add(findPendingActivity(store, each.number)!);
       }
     }

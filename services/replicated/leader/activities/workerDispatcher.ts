@@ -248,7 +248,8 @@ export class WorkerDispatcher {
   }
 
   #plan(): readonly Assignment[] {
-    // Releases go first, so that no younger activity passes theirs, on a worker or on the leader.
+    // CodeVersions go first, so that no younger activity passes theirs, on a worker or on the
+    // leader.
     const releases = this.#planReleases();
     if (releases.length > 0) return releases.slice(0, workerLimits.assignmentsMax);
     if (this.#isReclaiming) {
@@ -272,7 +273,7 @@ export class WorkerDispatcher {
     return [...assignments.values()];
   }
 
-  /** Releases the claims of workers that have left, and some claims of those that are lost. */
+  /** CodeVersions the claims of workers that have left, and some claims of those that are lost. */
   #planReleases(): readonly Assignment[] {
     const store = this.#options.getStore();
     return [...store.activities.byWorker.keys()].flatMap((id) => {

@@ -7,8 +7,8 @@ import type { Instance } from '../../model/state/instance.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import type { ClaimsQuery } from '../../model/workerProtocol.js';
 import { activity } from '../../step/activity.js';
-import { Releases } from '../../step/machineVersions.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { CodeVersions } from '../../step/machineVersions.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import {
   allShardsBut,
   chartsWith,
@@ -29,7 +29,7 @@ it('a lagging server reports a claim as ended only once it has caught up', () =>
   const feed = new WorkerFeed(() => store);
   feed.watch({ claimsOf: 'w', after: 1, known: [[7, 1, 0]] }, respond);
   expect(respond).not.toHaveBeenCalled();
-  store.reserveVersion();
+  store.reserveRevision();
   feed.reconcile();
   expect(respond.mock.calls).toMatchObject([[{ ended: [7] }]]);
 });
@@ -55,14 +55,14 @@ it('claims with long inputs arrive in several responses', () => {
 
 it('a worker repeats a failed watch from the same version', () => {
   const [clock, watch] = [new ManualClock(), vi.fn().mockReturnValue(() => {})];
-  const releases = new Releases([releaseOf(createMachine({}))]);
+  const codeVersions = new CodeVersions([versionCodeOf(createMachine({}))]);
   const worker = new GroupWorker({
     logicByKey: new Map(),
     worker: 'w',
     concurrency: 1,
     leaseMs: 9_000,
     clock,
-    releases,
+    codeVersions,
     onAttemptEnded: () => {},
     port: { execute: (_, done) => done({ version: 5 }), watch },
   });
@@ -123,7 +123,9 @@ it('a server forgets the worker that has been silent for longest', () => {
 describe('a worker', () => {
   const [work, nested] = [activity(async () => {}), activity(async () => {})];
   const child = createMachine({}, { actors: { nested } });
-  const releases = new Releases([releaseOf(createMachine({}, { actors: { work, child } }))]);
+  const codeVersions = new CodeVersions([
+    versionCodeOf(createMachine({}, { actors: { work, child } })),
+  ]);
 
   function start() {
     const { leaderContext, clock, pending, end } = scriptedLeader();
@@ -139,7 +141,7 @@ describe('a worker', () => {
       ...heartbeatOf('w'),
       logicByKey: new Map([['key', nested]]),
       clock,
-      releases,
+      codeVersions,
       onAttemptEnded: () => {},
       intercept: (attempt) => attempts.push(attempt) > 0,
       port: { execute: leaderContext.propose as never, watch },
@@ -283,7 +285,7 @@ describe('a worker', () => {
         { heartbeat: each, atMs: 0 },
       ]),
     );
-    return new WorkerReport({ store, releases } as never, known, nowMs);
+    return new WorkerReport({ store, codeVersions } as never, known, nowMs);
   }
 
   it.each([
@@ -322,7 +324,7 @@ describe('a worker', () => {
     const store = emptyStore();
     putActivity(store, 1, { source: 'remote' });
     store.activities.numbers = () => Array<number>(10_001).fill(1);
-    const report = new WorkerReport({ store, releases } as never, new Map(), 0);
+    const report = new WorkerReport({ store, codeVersions } as never, new Map(), 0);
     expect(report.waiting()).toMatchObject([{ count: 10_000 }]);
   });
 });

@@ -51,7 +51,7 @@ export class WorkerFeed {
 
   read({ claimsOf, after, known }: ClaimsQuery): ClaimChanges {
     const store = this.#getStore();
-    const { version, machinesVersion } = store;
+    const { revision, machinesVersion } = store;
     // This comes first, so that a malformed query throws at once, and never during an entry.
     const knownClaims = new Map(
       known.map(([number, token, reports]) => [
@@ -59,7 +59,7 @@ export class WorkerFeed {
         { token, reports, key: `${number} ${token}` },
       ]),
     );
-    if (version < after)
+    if (revision < after)
       return { version: after, release: machinesVersion, changed: [], ended: [] };
     const held = store.activities.byWorker.get(claimsOf) ?? new Set();
     const changed: ClaimChanges['changed'][number][] = [];
@@ -81,7 +81,7 @@ export class WorkerFeed {
       if (code !== undefined) codes[number] = code;
     }
     return {
-      version,
+      version: revision,
       release: machinesVersion,
       rules: store.semanticsLevel,
       changed,
@@ -119,7 +119,7 @@ export class WorkerFeed {
 
   #check(watch: Watch): void {
     const [store, changes] = [this.#getStore(), this.read(watch.query)];
-    watch.checkedIn = store.version < watch.query.after ? undefined : store;
+    watch.checkedIn = store.revision < watch.query.after ? undefined : store;
     if (changes.changed.length + changes.ended.length === 0) return void this.#watches.add(watch);
     this.#watches.delete(watch);
     watch.respond(changes);

@@ -98,12 +98,12 @@ export class WorkerReport {
       return claim.term < this.#term ? rateWaits.get(activity) : undefined;
     if (claim !== undefined && !this.#isLost(claim.worker!)) return claim.isOffer && 'acceptance';
     if (rateWaits.has(activity)) return rateWaits.get(activity);
-    const { layout, release } = instance;
+    const { layout, release: machinesVersion } = instance;
     const key = [
       kindOf(pending),
       source,
       layout,
-      release,
+      machinesVersion,
       !claim,
       !checkpoint,
       lossesOf(activity),
@@ -114,8 +114,8 @@ export class WorkerReport {
 
   /** Finds the activities that their rate holds back. Keys are cheaper to compute in batches. */
   #rateWaitsOf(all: readonly PendingActivity[]): ReadonlyMap<Activity, ActivityWait> {
-    const { store, releases, interrupter } = this.#views;
-    const code = releases.codeFor(store.machinesVersion);
+    const { store, codeVersions, interrupter } = this.#views;
+    const code = codeVersions.codeFor(store.machinesVersion);
     const byPolicy = new Map<RatePolicy, Activity[]>();
     const waits = new Map<Activity, ActivityWait>();
     for (const { instance, activity } of all) {
@@ -138,9 +138,9 @@ export class WorkerReport {
   }
 
   #inferWait(pending: PendingActivity): ActivityWait {
-    const { store, releases, isSimulated } = this.#views;
+    const { store, codeVersions, isSimulated } = this.#views;
     const [{ activity }, needed] = [pending, neededCodeOf(store, pending)];
-    const machine = releases.codeFor(store.machinesVersion).machines.get(needed.machine);
+    const machine = codeVersions.codeFor(store.machinesVersion).machines.get(needed.machine);
     // During a deploy, this server may lack the logic.
     const logic = machine?.activityLogic(activity.source);
     const live = [...this.#known.values()].filter((it) => !this.#isLost(it.heartbeat.worker));
@@ -148,7 +148,7 @@ export class WorkerReport {
       activity.claim !== undefined ||
       logic === undefined ||
       (isPromiseLogic(logic) && live.some(({ heartbeat }) => isResponsible(heartbeat, needed))) ||
-      (activityDefinitionOf(logic)?.workerOnly && !releases.isDevelopment && !isSimulated);
+      (activityDefinitionOf(logic)?.workerOnly && !codeVersions.isDevelopment && !isSimulated);
     if (!isForWorkers) return 'turn';
     const able = live.filter(({ heartbeat }) => canRun(heartbeat, needed));
     if (able.length === 0 && live.length > 0) return 'code';

@@ -2,21 +2,21 @@
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { type Activation, type ChartSet, recordedAt } from '../../model/state/storedCharts.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
-import type { Releases } from '../../step/machineVersions.js';
+import type { CodeVersions } from '../../step/machineVersions.js';
 
-/** Whether the code in `releases` has the charts that are active in `store`. */
+/** Whether the code in `codeVersions` has the charts that are active in `store`. */
 export function hasCodeFor(
   { charts, machinesVersion }: InstanceStore,
-  releases: Releases,
+  codeVersions: CodeVersions,
 ): boolean {
-  const code = releases.codeFor(machinesVersion);
+  const code = codeVersions.codeFor(machinesVersion);
   const isSameVersion = machinesVersion === 0 || machinesVersion === code.version;
   return isSameVersion && charts?.isActive(chartSetOf(code)) === true;
 }
 
 /** Returns this server's charts for the log's version, as the log would record them. */
-export function ownChartsFor(store: InstanceStore, releases: Releases): ChartSet {
-  return recordedAt(store.semanticsLevel, chartSetOf(releases.codeFor(store.machinesVersion)));
+export function ownChartsFor(store: InstanceStore, codeVersions: CodeVersions): ChartSet {
+  return recordedAt(store.semanticsLevel, chartSetOf(codeVersions.codeFor(store.machinesVersion)));
 }
 
 export function activationOf(
@@ -40,22 +40,23 @@ export function activationOf(
  * the group reaches feature level 10. From then on, an edit of those fields is a deploy.
  */
 export class Relabeller {
-  readonly #releases: Releases;
+  readonly #codeVersions: CodeVersions;
   /** The stored charts that have been found to have this server's details, and at which level. */
   #labelled: Pick<InstanceStore, 'charts' | 'semanticsLevel'> | undefined;
 
-  constructor(releases: Releases) {
-    this.#releases = releases;
+  constructor(codeVersions: CodeVersions) {
+    this.#codeVersions = codeVersions;
   }
 
   /** Returns the activation that records the labels of this server's actions, if one is needed. */
   activationFor(store: InstanceStore): Activation | undefined {
-    const { charts, machinesVersion: release, semanticsLevel } = store;
+    const { charts, machinesVersion: machinesVersion, semanticsLevel } = store;
     const known = this.#labelled;
     if (known?.semanticsLevel === semanticsLevel && known.charts === charts) return undefined;
-    if (store.isBelowFloor || release === 0 || !hasCodeFor(store, this.#releases)) return undefined;
-    const set = charts!.relabelledBy(ownChartsFor(store, this.#releases));
+    if (store.isBelowFloor || machinesVersion === 0 || !hasCodeFor(store, this.#codeVersions))
+      return undefined;
+    const set = charts!.relabelledBy(ownChartsFor(store, this.#codeVersions));
     if (set === undefined) this.#labelled = { charts, semanticsLevel };
-    return set && { set, release, adapts: false, relabels: true };
+    return set && { set, release: machinesVersion, adapts: false, relabels: true };
   }
 }

@@ -16,11 +16,11 @@ import { BackgroundCheck } from '../../step/adapting/fitCheck.js';
 import { oncePerShape } from '../../step/adapting/fittingShapes.js';
 import { addGrowth, describeShortage, roomFor } from '../../step/adapting/migrationGrowth.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
-import type { MachineRelease, Releases } from '../../step/machineVersions.js';
+import type { CodeVersions, VersionCode } from '../../step/machineVersions.js';
 
 export interface DeployCheckHost {
   readonly log: { readonly clock: Clock };
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   readonly tryInstance: Upgrader['tryInstance'];
   getStore(): InstanceStore;
   getMemory(): GroupMemory | undefined;
@@ -34,11 +34,11 @@ export class DeployCheck {
   /** How many instances did not fit in that pass. */
   unfitCount = 0;
   readonly #host: DeployCheckHost;
-  readonly #getCode: () => MachineRelease;
+  readonly #getCode: () => VersionCode;
   readonly #onPassEnded: () => void;
 
   /** `getCode` returns the machines to which this server would switch the log. */
-  constructor(host: DeployCheckHost, getCode: () => MachineRelease, onPassEnded: () => void) {
+  constructor(host: DeployCheckHost, getCode: () => VersionCode, onPassEnded: () => void) {
     this.#host = host;
     this.#getCode = getCode;
     this.#onPassEnded = onPassEnded;
@@ -60,7 +60,7 @@ export class DeployCheck {
         (instance) => {
           // An instance that the active charts could not adapt either is no reason to keep those.
           if (lacksCode && instance.failure?.refusedBy !== undefined) return false;
-          if (lacksCode && !host.releases.isDevelopment)
+          if (lacksCode && !host.codeVersions.isDevelopment)
             assertLabelled(instance, store.charts!, chartSetOf(code));
           return host.tryInstance(instance, code);
         },

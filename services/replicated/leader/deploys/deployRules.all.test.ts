@@ -7,7 +7,7 @@ import { recordedAt, StoredCharts } from '../../model/state/storedCharts.js';
 import { type Replicated, replicate, unnamedSiblingsOption } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 
 const note = (text: string) => assign(({ context }: any) => ({ log: [...context.log, text] }));
@@ -254,7 +254,7 @@ describe('finished work', () => {
       states: { open: { after: { 10: transition } } },
     });
     expect(
-      new DraftedInstance(releaseOf(machine), level).fireNextTimer().state.finishedWork,
+      new DraftedInstance(versionCodeOf(machine), level).fireNextTimer().state.finishedWork,
     ).toEqual(expected);
   });
 
@@ -479,10 +479,10 @@ describe('a state that becomes active', () => {
 
   it('is entered once an idle leader has recorded the labels', async () => {
     const { group, deploy, log } = await start({});
-    const { version } = group.store;
+    const { revision: version } = group.store;
     dropLabels(group);
     await deploy({});
-    expect(group.store.version).toBe(version);
+    expect(group.store.revision).toBe(version);
     expect([await deploy(nested({ entry: 'mail' })), log()]).toEqual([inner, 'mail']);
   });
 

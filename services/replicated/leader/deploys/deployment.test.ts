@@ -9,10 +9,10 @@ import { activityEventTypes } from '../../model/stepResult.js';
 import { ConversionCheck } from '../../step/adapting/droppedConversions.js';
 import { BackgroundCheck, FitCheck } from '../../step/adapting/fitCheck.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
-import { Releases } from '../../step/machineVersions.js';
+import { CodeVersions } from '../../step/machineVersions.js';
 import { MigrationTimeout } from '../../step/timeLimit.js';
 import { validatePayloads } from '../../step/validation/validatePayloads.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { Deployment } from './deployment.js';
 import { serverStatus } from './describeVersions.js';
 import { VersionUse } from './versionUse.js';
@@ -22,9 +22,9 @@ const idOf = (set: ChartSet): string => StoredCharts.first(set, true).deployId;
 /** Returns a leader whose charts differ from the active ones, which are of version 1. */
 function setUp(release: number, peer: object | undefined, hasUnfit = false, third?: object) {
   const [store, clock] = [new InstanceStore(), new ManualClock()];
-  const charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({ id: 'old' }))), true);
+  const charts = StoredCharts.first(chartSetOf(versionCodeOf(createMachine({ id: 'old' }))), true);
   Object.assign(store, { machinesVersion: release, semanticsLevel: newestSemantics, charts });
-  const releases = new Releases([releaseOf(createMachine({ id: 'new' }))]);
+  const codeVersions = new CodeVersions([versionCodeOf(createMachine({ id: 'new' }))]);
   const servers = new Map([
     ['s1', { deployed: 1 }],
     ['s2', peer],
@@ -38,7 +38,7 @@ function setUp(release: number, peer: object | undefined, hasUnfit = false, thir
   };
   const deployment = new Deployment({
     log,
-    releases,
+    codeVersions,
     getStore: () => store,
     onUnfit: () => {},
     getMemory: () => undefined,
@@ -62,7 +62,7 @@ it('a leader activates its charts only after its check, and if a majority has an
 });
 
 it('a leader that has never seen the instances fit switches if another member has', () => {
-  const id = idOf(chartSetOf(releaseOf(createMachine({ id: 'new' }))));
+  const id = idOf(chartSetOf(versionCodeOf(createMachine({ id: 'new' }))));
   expect(setUp(1, { deployed: 1 }, true).plans[1]).toBeUndefined();
   expect(setUp(1, { deployed: 1, fittedCharts: id }, true).plans[1]).toMatchObject({ release: 1 });
 });
@@ -88,7 +88,7 @@ it('an outdated leader prefers a successor that would not hand back', () => {
 it('a check of the instances ends at the first timeout, until that instance is removed', () => {
   const instances = ['m/a', 'm/b'].map((address) => ({ address, version: 1 }));
   const store = {
-    version: 1,
+    revision: 1,
     receipts: {},
     get: (address: string) => instances.find((it) => it.address === address),
     table: { pagesFrom: () => ({ instances }) },
@@ -116,9 +116,9 @@ it('a check of the instances ends at the first timeout, until that instance is r
 
 describe('the leader of an automatic upgrade to version 2', () => {
   const machine = createMachine({});
-  const second = { ...releaseOf(machine, 2), autoUpgrade: true };
+  const second = { ...versionCodeOf(machine, 2), autoUpgrade: true };
 
-  function lead(release: number, peer: object, code = [second, releaseOf(machine)]) {
+  function lead(release: number, peer: object, code = [second, versionCodeOf(machine)]) {
     const [store, clock] = [new InstanceStore(), new ManualClock()];
     const [propose, tryInstance] = [vi.fn(), vi.fn(() => false)];
     Object.assign(store, { machinesVersion: release, semanticsLevel: 5 });
@@ -130,7 +130,7 @@ describe('the leader of an automatic upgrade to version 2', () => {
     );
     const deployment = new Deployment({
       log: { clock, pollVersions, term: () => 1 },
-      releases: new Releases(code),
+      codeVersions: new CodeVersions(code),
       getStore: () => store,
       getMemory() {},
       tryInstance,
@@ -193,7 +193,7 @@ describe('a check of 150 instances', () => {
       next: page < 149 ? page + 1 : undefined,
     });
     const store = {
-      version: 1,
+      revision: 1,
       heldBytes: 800,
       instanceCount: 150,
       receipts: { bytes: 0 },
@@ -236,7 +236,7 @@ describe('a check of 150 instances', () => {
     'whose size changes meanwhile from 800 to %i bytes tries %i again, after a pause',
     (heldBytes, count) => {
       const { check, clock, store, instances, tryInstance } = startCheck();
-      Object.assign(store, { heldBytes, version: ++instances[0]!.version });
+      Object.assign(store, { heldBytes, revision: ++instances[0]!.version });
       check.update(true);
       clock.advance(99);
       expect([tryInstance.mock.calls.length, check.isCurrent]).toEqual([150, false]);
@@ -252,7 +252,7 @@ describe('a check of 150 instances', () => {
 
   it('replaces its pause with one urgent pass, which further requests do not postpone', () => {
     const { check, clock, store } = startCheck();
-    store.version++;
+    store.revision++;
     clock.settle();
     const schedule = vi.spyOn(clock, 'schedule');
     for (let n = 0; n < 2; n++) check.update(true);
@@ -261,7 +261,7 @@ describe('a check of 150 instances', () => {
 
   it('starts no second pass beside one that has followed a pause', () => {
     const { check, clock, store } = startCheck();
-    Object.assign(store, { version: 2, heldBytes: 2_000 });
+    Object.assign(store, { revision: 2, heldBytes: 2_000 });
     clock.settle();
     clock.stall(100);
     clock.wake();
@@ -276,7 +276,7 @@ describe('a check of 150 instances', () => {
     clock.settle();
     expect(check.hasPassed).toBe(false);
     if (obstacle === 'shortage') shortageOf.mockReturnValue(undefined);
-    else store.version = ++instances[100]!.version;
+    else store.revision = ++instances[100]!.version;
     check.update(true);
     clock.advance(0);
     expect(check.hasPassed).toBe(true);
@@ -317,7 +317,7 @@ it.each([20, 21])('a refused upgrade lists at most 20 of %i states', (count) => 
 it('old code is needed until a snapshot covers its last entry, or replaces the state', () => {
   let use = new VersionUse();
   const storeOf = (release: number, logsResults: boolean, upgradedFrom = 0) =>
-    ({ machinesVersion: release, logsResults, upgradedFrom, version: 1 }) as InstanceStore;
+    ({ machinesVersion: release, logsResults, upgradedFrom, revision: 1 }) as InstanceStore;
   [
     storeOf(1, false),
     storeOf(1, true),
@@ -344,7 +344,7 @@ it.each([
   { type: '@undelivered', machine: 'm', event: { type: 'pay' } },
 ])('a version that has dropped the conversion of version 2 refuses %j of version 1', (event) => {
   const charts = { machines: new Map([['m', { conversions: { 'events.pay': 2 } }]]) };
-  const check = new ConversionCheck(charts as never, releaseOf(createMachine({}), 3), 'm/k');
+  const check = new ConversionCheck(charts as never, versionCodeOf(createMachine({}), 3), 'm/k');
   expect(() => check.event(event as never, 1)).toThrow('keep events.pay');
   expect(() => check.event(event as never, 2)).not.toThrow();
 });
@@ -363,7 +363,8 @@ it('conversions may name the activity of a child, and need a version above 1', (
 });
 
 describe('a server with other charts', () => {
-  const setOf = (id: string, version = 1) => chartSetOf(releaseOf(createMachine({ id }), version));
+  const setOf = (id: string, version = 1) =>
+    chartSetOf(versionCodeOf(createMachine({ id }), version));
 
   function startServer(code: object = {}) {
     const [store, clock] = [new InstanceStore(), new ManualClock()];
@@ -377,8 +378,10 @@ describe('a server with other charts', () => {
     const change = () =>
       store.change({ address: 'm/a', text, timers: [], activities: [], release: 1, lastNumber: 0 });
     change();
-    const releases = new Releases([{ ...releaseOf(createMachine({ id: 'new' })), ...code }]);
-    const servers = new Map([['s1', { chartSets: [idOf(chartSetOf(releases.newest))] }]]);
+    const codeVersions = new CodeVersions([
+      { ...versionCodeOf(createMachine({ id: 'new' })), ...code },
+    ]);
+    const servers = new Map([['s1', { chartSets: [idOf(chartSetOf(codeVersions.newest))] }]]);
     const log = {
       clock,
       term: () => 1,
@@ -390,7 +393,7 @@ describe('a server with other charts', () => {
     };
     const host = {
       log,
-      releases,
+      codeVersions,
       getStore: () => store,
       onUnfit: vi.fn(),
       getMemory: vi.fn(),
@@ -582,7 +585,7 @@ it.each([
 );
 
 it('a log that has only logged results needs no old code, also after a restore', () => {
-  const [use, store] = [new VersionUse(), { machinesVersion: 1, logsResults: true, version: 0 }];
+  const [use, store] = [new VersionUse(), { machinesVersion: 1, logsResults: true, revision: 0 }];
   use.update(store as InstanceStore, 1);
   expect([use.needsSnapshot(0), use.replaysWithCode(0)]).toEqual([false, false]);
   use.update({ ...store, logsResults: false } as InstanceStore, 0);

@@ -24,7 +24,7 @@ import { type Activation, type ChartSet, deployIdOf } from '../../model/state/st
 import type { SystemCommand } from '../../model/systemCommand.js';
 import { BackgroundCheck, type Obstacle } from '../../step/adapting/fitCheck.js';
 import { describeShortage, roomFor } from '../../step/adapting/migrationGrowth.js';
-import type { MachineRelease } from '../../step/machineVersions.js';
+import type { VersionCode } from '../../step/machineVersions.js';
 import { activationOf, hasCodeFor, ownChartsFor, Relabeller } from './activations.js';
 import { DeployCheck, type DeployCheckHost } from './deployCheck.js';
 import { type DeployEvent, type DeployFacts, deployMachine } from './deployMachine.js';
@@ -70,7 +70,7 @@ export class Deployment {
       () => this.#reportIfBlocked(),
     );
     this.#poll = new MemberPoll(host.log, () => this.#upgradeIfDue());
-    this.#relabeller = new Relabeller(host.releases);
+    this.#relabeller = new Relabeller(host.codeVersions);
   }
 
   #send(event: DeployEvent): void {
@@ -88,7 +88,7 @@ export class Deployment {
   get lacksCode(): boolean {
     const store = this.#host.getStore();
     return (
-      store.logsResults && store.machinesVersion > 0 && !hasCodeFor(store, this.#host.releases)
+      store.logsResults && store.machinesVersion > 0 && !hasCodeFor(store, this.#host.codeVersions)
     );
   }
 
@@ -122,7 +122,12 @@ export class Deployment {
     if (!this.#isStaging || !servers || term !== this.#leader?.term || own.active === 0)
       return undefined;
     const blockedBy = this.#isUpgradeDue ? this.#check.obstacle : undefined;
-    return leaderStatus(own, servers, this.#host.releases.newest.autoUpgrade === true, blockedBy);
+    return leaderStatus(
+      own,
+      servers,
+      this.#host.codeVersions.newest.autoUpgrade === true,
+      blockedBy,
+    );
   }
 
   /** Adds this server's part in a deploy to its status. */
@@ -157,16 +162,16 @@ export class Deployment {
   }
 
   /** The machines to which this server would switch the log. */
-  get #code(): MachineRelease {
-    const { releases } = this.#host;
+  get #code(): VersionCode {
+    const { codeVersions } = this.#host;
     return this.#isUpgradeDue
-      ? releases.newest
-      : releases.codeFor(this.#host.getStore().machinesVersion);
+      ? codeVersions.newest
+      : codeVersions.codeFor(this.#host.getStore().machinesVersion);
   }
 
   /** Whether `autoUpgrade` awaits only the check of the instances. */
   get #isUpgradeDue(): boolean {
-    const { version, autoUpgrade } = this.#host.releases.newest;
+    const { version, autoUpgrade } = this.#host.codeVersions.newest;
     const servers = this.#poll.survey?.servers;
     if (!this.#isStaging || !autoUpgrade || !servers || this.lacksCode) return false;
     const { machinesVersion, upgradedFrom } = this.#host.getStore();
@@ -175,8 +180,10 @@ export class Deployment {
   }
 
   get #isOutdated(): boolean {
-    const { releases } = this.#host;
-    return !releases.isDevelopment && this.#code.version < this.#host.getStore().machinesVersion;
+    const { codeVersions } = this.#host;
+    return (
+      !codeVersions.isDevelopment && this.#code.version < this.#host.getStore().machinesVersion
+    );
   }
 
   // ---- on every server
@@ -195,7 +202,10 @@ export class Deployment {
   beforeActivation({ relabels }: Pick<Activation, 'relabels'>, logTimeMs: number): void {
     // Whether the instances fit depends on the labels.
     if (relabels) this.#check.current = undefined;
-    else if (logTimeMs >= this.#startedMs && hasCodeFor(this.#host.getStore(), this.#host.releases))
+    else if (
+      logTimeMs >= this.#startedMs &&
+      hasCodeFor(this.#host.getStore(), this.#host.codeVersions)
+    )
       this.#send({ type: 'replaced' });
   }
 
@@ -211,7 +221,7 @@ export class Deployment {
     // That the instances of an old snapshot fit says nothing about those at the time of the deploy.
     const fit = this.#check.current?.fit;
     if (fit !== undefined && this.#host.isReplaying())
-      fit.passedVersionMin = fit.host.store.version;
+      fit.passedRevisionMin = fit.host.store.revision;
     if (!this.#isSuperseded) this.#checkSoon();
     if (this.#leader !== undefined) this.#planAfter(0);
   }
@@ -244,7 +254,7 @@ export class Deployment {
   /** Runs the leader's loop, until the returned function is called. */
   lead(leader: LeaderContext<SystemCommand>): () => void {
     this.#leader = leader;
-    this.#send({ type: 'elected', hasBefore: this.#host.releases.all().length > 1 });
+    this.#send({ type: 'elected', hasBefore: this.#host.codeVersions.all().length > 1 });
     this.reconcile();
     if (this.#isStaging) this.#planAfter(0);
     return () => {
@@ -256,10 +266,10 @@ export class Deployment {
 
   /** Returns the charts to activate before the next entry, or `wait` to hold it. */
   plan(): Activation | 'wait' | undefined {
-    const { releases, assumedCharts } = this.#host;
+    const { codeVersions, assumedCharts } = this.#host;
     const store = this.#host.getStore();
-    if (hasCodeFor(store, releases)) return this.#relabelling();
-    const set = ownChartsFor(store, releases);
+    if (hasCodeFor(store, codeVersions)) return this.#relabelling();
+    const set = ownChartsFor(store, codeVersions);
     if (store.machinesVersion === 0)
       return activationOf(store, set, store.servesAnyShard ? set.version : 0);
     if (store.charts === undefined)
@@ -346,7 +356,7 @@ export class Deployment {
     const fit = this.#isUpgradeDue ? this.#fitCheck() : undefined;
     fit?.update(false);
     if (fit?.fits !== true) return;
-    const [release, since] = [this.#code.version, fit.checkedVersion];
-    this.#leader?.propose({ kind: 'upgrade', release, since });
+    const [machinesVersion, since] = [this.#code.version, fit.checkedRevision];
+    this.#leader?.propose({ kind: 'upgrade', release: machinesVersion, since });
   }
 }

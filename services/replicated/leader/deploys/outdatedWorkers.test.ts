@@ -13,7 +13,7 @@ function compare(ids: readonly string[], isDevelopment: boolean): string | undef
   const codeOf = (...functions: (() => Promise<number>)[]) => {
     const invoke = functions.map((work, n) => ({ id: ids[n], src: activity(work) }));
     const options: object = { [unnamedSiblingsOption]: true };
-    return definitionOf(replicate({ m: createMachine({ invoke } as never) }, options)).releases;
+    return definitionOf(replicate({ m: createMachine({ invoke } as never) }, options)).codeVersions;
   };
   const servers = Object.assign(
     codeOf(
@@ -55,22 +55,25 @@ it.each([
 ])(
   'development judges a worker that started at %i ms, after an edit at 5 ms',
   (startedAtMs, reason) => {
-    const releases = Object.assign(definitionOf(replicate({ m: createMachine({}) })).releases, {
-      isDevelopment: true,
-      editedAtMs: 5,
-    });
+    const codeVersions = Object.assign(
+      definitionOf(replicate({ m: createMachine({}) })).codeVersions,
+      {
+        isDevelopment: true,
+        editedAtMs: 5,
+      },
+    );
     const heartbeat = {
       release: 1,
       activities: {},
       keys: [],
-      texts: activityTextsOf(releases.newest),
+      texts: activityTextsOf(codeVersions.newest),
       startedAtMs,
     };
     const store = {
       machinesVersion: 1,
       semanticsLevel: newestSemantics,
-      charts: StoredCharts.first(chartSetOf(releases.newest), true),
+      charts: StoredCharts.first(chartSetOf(codeVersions.newest), true),
     };
-    expect(describeOutdated(heartbeat as never, store as never, releases)).toBe(reason);
+    expect(describeOutdated(heartbeat as never, store as never, codeVersions)).toBe(reason);
   },
 );

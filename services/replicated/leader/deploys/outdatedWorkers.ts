@@ -7,18 +7,18 @@ import type { StoredChart } from '../../model/state/storedCharts.js';
 import type { Heartbeat } from '../../model/workerProtocol.js';
 import { hashOfLogic } from '../../step/adapting/inlineLogic.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
-import type { MachineRelease, Releases } from '../../step/machineVersions.js';
+import type { CodeVersions, VersionCode } from '../../step/machineVersions.js';
 import { activitiesLackedBy } from '../activities/workerCode.js';
 
 /** Hashes the text of each machine's activities. It varies with the compiler, so it only warns. */
-export function activityTextsOf(release: MachineRelease): Readonly<Record<string, string>> {
+export function activityTextsOf(versionCode: VersionCode): Readonly<Record<string, string>> {
   const hashOf = (chart: StoredChart): string => {
-    const machine = release.machines.get(chart.name)!;
+    const machine = versionCode.machines.get(chart.name)!;
     const sources = [...activityKeysOf(chart).keys()];
     const hashes = sources.map((source) => hashOfLogic(machine.activityLogic(source)!));
     return formatDigest(digestOf(hashes.sort().join(), ''));
   };
-  return Object.fromEntries(chartSetOf(release).charts.map((it) => [it.name, hashOf(it)]));
+  return Object.fromEntries(chartSetOf(versionCode).charts.map((it) => [it.name, hashOf(it)]));
 }
 
 const namedMax = 5;
@@ -27,7 +27,7 @@ const namedMax = 5;
 export function describeOutdated(
   heartbeat: Heartbeat,
   store: InstanceStore,
-  { isDevelopment, editedAtMs, newest }: Releases,
+  { isDevelopment, editedAtMs, newest }: CodeVersions,
 ): string | undefined {
   const lacked = activitiesLackedBy(heartbeat, store);
   if (lacked.length > 0) {

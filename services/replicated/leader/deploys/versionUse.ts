@@ -16,12 +16,12 @@ export class VersionUse {
 
   /** Call it whenever the entry at `index` may have changed the versions; with 0 for a snapshot. */
   update(
-    { upgradedFrom, machinesVersion, logsResults, isBelowFloor, version }: InstanceStore,
+    { upgradedFrom, machinesVersion, logsResults, isBelowFloor, revision }: InstanceStore,
     index: number,
   ): void {
-    if (logsResults && !this.#logsResults && version > 0) this.#lastEvaluatedIndex = index;
+    if (logsResults && !this.#logsResults && revision > 0) this.#lastEvaluatedIndex = index;
     this.#logsResults = logsResults;
-    if (!isBelowFloor && this.#isBelowFloor && version > 0) this.#floorIndex = index;
+    if (!isBelowFloor && this.#isBelowFloor && revision > 0) this.#floorIndex = index;
     this.#isBelowFloor = isBelowFloor;
     const oldest = upgradedFrom || machinesVersion;
     if (oldest === this.#current) return;

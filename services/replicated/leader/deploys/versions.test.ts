@@ -10,10 +10,10 @@ import { scanInstances } from '../../reads/listing/scanInstances.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { now } from '../../sandbox/stepContext.js';
 import type { OldInstance } from '../../step/machineVersions.js';
-import { Releases } from '../../step/machineVersions.js';
+import { CodeVersions } from '../../step/machineVersions.js';
 import { MigrationTimeout } from '../../step/timeLimit.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { RollingCluster, serverIds } from '../../testSupport/rollingCluster.fixture.js';
 
@@ -261,9 +261,9 @@ async function expectMigrated(logic: ReplicatedLogic<any>, cups: number): Promis
 }
 
 describe('the view of an instance of an earlier version', () => {
-  function viewsWith(rules: number, migrate: (old: any) => any) {
-    const releases = new Releases([releaseOf(createMachine({}), 2, migrate)]);
-    const views = new Replica({ releases }).context;
+  function viewsWith(level: number, migrate: (old: any) => any) {
+    const codeVersions = new CodeVersions([versionCodeOf(createMachine({}), 2, migrate)]);
+    const views = new Replica({ codeVersions }).context;
     const text = '{"status":"error","value":{},"context":{},"error":"old"}';
     const instance = views.store.change({
       address: 'm/k',
@@ -273,7 +273,7 @@ describe('the view of an instance of an earlier version', () => {
       release: 1,
       lastNumber: 0,
     });
-    Object.assign(views.store, { semanticsLevel: rules, machinesVersion: 2 });
+    Object.assign(views.store, { semanticsLevel: level, machinesVersion: 2 });
     views.isInEntry = true;
     return { views, instance };
   }
@@ -281,8 +281,8 @@ describe('the view of an instance of an earlier version', () => {
   it.each([
     [5, 2, 'old, migrated'],
     [6, 1, 'old'],
-  ])('in an entry under rules %i has version %i', (rules, release, error) => {
-    const { views, instance } = viewsWith(rules, (old) => ({
+  ])('in an entry under rules %i has version %i', (level, release, error) => {
+    const { views, instance } = viewsWith(level, (old) => ({
       ...old,
       error: `${old.error}, migrated`,
     }));
@@ -293,8 +293,8 @@ describe('the view of an instance of an earlier version', () => {
     [5, 0, true],
     [7, 1, true],
     [7, 0, undefined],
-  ])('under rules %i and a sweep from %i, a scan is migrating: %s', (rules, upgradedFrom, flag) => {
-    const { views } = viewsWith(rules, (old) => old);
+  ])('under rules %i and a sweep from %i, a scan is migrating: %s', (level, upgradedFrom, flag) => {
+    const { views } = viewsWith(level, (old) => old);
     Object.assign(views.store, { upgradedFrom });
     expect(scanInstances(views, { scan: 'count' }).isMigrating).toBe(flag);
   });

@@ -276,7 +276,7 @@ describe('a message from another group', () => {
 
   function groupOf(name: keyof typeof editions, address: string) {
     const log = new InstancesLog(editions[name]('s1') as unknown as Instances);
-    const set = chartSetOf(definitionOf(editions[name]).releases.newest);
+    const set = chartSetOf(definitionOf(editions[name]).codeVersions.newest);
     const charts = StoredCharts.first(set, true);
     const { store } = log.instances[attachSearch]();
     Object.assign(store, { semanticsLevel: newestSemantics, machinesVersion: set.version, charts });

@@ -59,9 +59,15 @@ export function reportDeploy(
 
 function countInstances(store: InstanceStore): DeployReport['instances'] {
   const counts = { total: store.instanceCount, pending: 0, refused: 0 };
-  for (const { machine, release, layout, condition, count } of store.index.buckets()) {
+  for (const {
+    machine,
+    release: machinesVersion,
+    layout,
+    condition,
+    count,
+  } of store.index.buckets()) {
     const hasLayout = store.charts?.hasActiveLayout({ address: `${machine}/`, layout }) ?? true;
-    if (release === store.machinesVersion && hasLayout) continue;
+    if (machinesVersion === store.machinesVersion && hasLayout) continue;
     counts[condition === 'failed' && store.upgradedFrom === 0 ? 'refused' : 'pending'] += count;
   }
   return counts;

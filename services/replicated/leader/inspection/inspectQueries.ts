@@ -80,14 +80,14 @@ export function inspect(
 ): { readonly inspected: InspectReplies[InspectQuery['inspect']] } {
   const { store } = source;
   if (query.inspect === 'charts') {
-    const release = source.release();
-    const machines = [...release.machines].map(([storedName, { chart }]) => ({
-      name: publicNameOf(release, storedName),
+    const versionCode = source.versionCode();
+    const machines = [...versionCode.machines].map(([storedName, { chart }]) => ({
+      name: publicNameOf(versionCode, storedName),
       storedName,
       indexes: store.fieldIndex?.fields.get(storedName),
       chart: outlineOf(chart.original.root),
     }));
-    return { inspected: { release: release.version, machines } };
+    return { inspected: { release: versionCode.version, machines } };
   }
   if (query.inspect === 'dump') return { inspected: dump(source, query.page) };
   if (query.inspect === 'messages') {
@@ -130,7 +130,7 @@ function dump(source: InstanceViews, firstPage: number): InstanceDump {
     }
     page = next;
   }
-  const { machinesVersion, upgradedFrom, semanticsLevel: rules, lastNumber } = store;
+  const { machinesVersion, upgradedFrom, semanticsLevel: level, lastNumber } = store;
   const charts = store.charts && { charts: store.charts.packed };
   const room = page === undefined && getRoom();
   const cursor = page === undefined ? {} : { cursor: String(page) };
@@ -138,7 +138,7 @@ function dump(source: InstanceViews, firstPage: number): InstanceDump {
     lines,
     release: machinesVersion,
     upgradedFrom,
-    rules,
+    rules: level,
     lastNumber,
     atMs,
     nowMs: source.wallMs(),

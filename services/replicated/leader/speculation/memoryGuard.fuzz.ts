@@ -67,7 +67,7 @@ export class Group {
     const draft: any = { emitted: [], ...base, ...next, state: headOf(next.text) };
     const [store, code] = [
       new SpeculativeStore(this.store),
-      { release: (): any => ({ machines }) },
+      { versionCode: (): any => ({ machines }) },
     ];
     const error = thrownBy(() =>
       this.guard.assertFits(

@@ -61,7 +61,7 @@ interface StepSource {
   readonly store: InstanceStore;
   readonly isFromClient: boolean;
   readonly message?: Message | undefined;
-  readonly code: Pick<MachineCode, 'release'>;
+  readonly code: Pick<MachineCode, 'versionCode'>;
 }
 
 /** `outcome` is the end of an activity, and an `Activity` is one that reports progress. */
@@ -158,13 +158,13 @@ export class MemoryGuard {
 
   /** A migration cannot wait, so clients must leave it the memory that its rest will need. */
   onAdapted(draft: Draft, base: DraftBase, { index }: InstanceStore): void {
-    const { release } = draft;
-    if (this.#migration.release !== release)
-      this.#migration = { release, count: 0, bytes: 0, pendingBytes: 0 };
+    const { release: machinesVersion } = draft;
+    if (this.#migration.release !== machinesVersion)
+      this.#migration = { release: machinesVersion, count: 0, bytes: 0, pendingBytes: 0 };
     const migration = this.#migration;
     migration.bytes += bytesOf(draft) - bytesOf(base);
     if (++migration.count % 64 !== 0) return;
-    const outdated = index.buckets().filter((bucket) => bucket.release !== release);
+    const outdated = index.buckets().filter((bucket) => bucket.release !== machinesVersion);
     const count = outdated.reduce((sum, bucket) => sum + bucket.count, 0);
     migration.pendingBytes = Math.max(0, (count * migration.bytes) / migration.count);
   }
@@ -335,7 +335,7 @@ export class MemoryGuard {
         ? 0
         : excessBytes / (reserveFraction * Math.max(1, memory!.usedBytes + freeBytes));
     // The reserve covers all debts, if the store shows the steps that have made them.
-    if (share <= 1 && this.#loans !== undefined && store.version > this.#loans.version)
+    if (share <= 1 && this.#loans !== undefined && store.revision > this.#loans.version)
       this.#forgetLoans();
     return share;
   }
@@ -364,7 +364,7 @@ function parentOf(address: string, { store, message }: StepSource): string | und
 }
 
 function machineCanEnd(name: string, { code }: StepSource): boolean {
-  const root = code.release().machines.get(name)?.chart.machine.root;
+  const root = code.versionCode().machines.get(name)?.chart.machine.root;
   return root !== undefined && canEnd(root);
 }
 

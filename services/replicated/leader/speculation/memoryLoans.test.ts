@@ -7,7 +7,7 @@ import { limits } from '../../model/limits.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { lengthOf } from '../../model/state/outbox.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { mapEntriesLeftBy } from '../../testSupport/mapEntries.fixture.js';
 import { allShardsBut, emptyStore, put, stateJson } from '../../testSupport/stores.fixture.js';
 import { MemoryGuard } from './memoryGuard.js';
@@ -109,11 +109,11 @@ it('the late reports of a former leader leave the places of the current leader f
 });
 
 describe('the guard of a group with a limit of 100,000 bytes', () => {
-  const ending = releaseOf(
+  const ending = versionCodeOf(
     createMachine({ initial: 'a', states: { a: {}, z: { type: 'final' } } }),
   );
   const { emitted: message } = new DraftedInstance(
-    releaseOf(createMachine({ entry: sendToInstance('m', 'x', { type: 'go' }) })),
+    versionCodeOf(createMachine({ entry: sendToInstance('m', 'x', { type: 'go' }) })),
   ).draft;
   const instanceOf = (address: string, value = 'a', bytes = 0, status = 'active') => ({
     address,
@@ -144,7 +144,7 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
           store,
           isFromClient: cause === 'client',
           message: cause === 'child' ? ({ link: { kind: 'outcome' } } as never) : undefined,
-          code: { release: () => ending } as never,
+          code: { versionCode: () => ending } as never,
         });
         return true;
       } catch (error) {
@@ -396,7 +396,7 @@ describe('with 3,200 free bytes', () => {
     const draft = { ...store.get('m/0')!, text: stateJson('x'.repeat(5_000)) };
     loans.admitStep({ work: 'a', address: 'm/new', store, freeBytes: 0 }, draft, 0);
     expect(borrow(1, 5_000)).toBe(false);
-    store.reserveVersion();
+    store.reserveRevision();
     expect(borrow(1, 5_000)).toBe(true);
   });
 

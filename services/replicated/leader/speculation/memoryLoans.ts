@@ -103,7 +103,7 @@ export class MemoryLoans {
     if (!this.#grant(loan, request, bytes - loan.instanceBytes + sentBytes)) return false;
     this.#resize(loan, bytes);
     this.#charge(loan, sentBytes);
-    loan.version = request.store.version;
+    loan.version = request.store.revision;
     this.version = Math.max(this.version, loan.version);
     if (loan.role === 'borrower' && this.#loans.size > loansMax) this.#loans.delete(loan.address);
     return true;
@@ -199,7 +199,7 @@ export class MemoryLoans {
   /** Brings an instance's loan up to date with the store. */
   settle(address: string, store: InstanceStore): void {
     const loan = this.#loans.get(address);
-    if (loan === undefined || store.version <= loan.version) return;
+    if (loan === undefined || store.revision <= loan.version) return;
     const instance = store.get(address);
     if (instance === undefined && loan.parent && store.outbox.hasOutcome(address, loan.parent)) {
       this.#undelivered.add(loan);

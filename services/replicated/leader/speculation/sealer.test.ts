@@ -10,14 +10,17 @@ import { Replica } from '../../log/replica.js';
 import { decisionLimits } from '../../log/results/decisions.js';
 import { recordStep } from '../../log/results/loggedStep.js';
 import { limits } from '../../model/limits.js';
-import { Releases } from '../../step/machineVersions.js';
+import { CodeVersions } from '../../step/machineVersions.js';
 import { inboxEvent, upgradeEvent } from '../../step/stepRunner.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { emptyStore, put, stateJson } from '../../testSupport/stores.fixture.js';
 import { EntryGates } from '../entryGates.js';
 
-const release = releaseOf(createMachine({}));
-const releases = new Releases([{ ...release, version: 2, stepTimeoutMs: 900 }, release]);
+const versionCode = versionCodeOf(createMachine({}));
+const codeVersions = new CodeVersions([
+  { ...versionCode, version: 2, stepTimeoutMs: 900 },
+  versionCode,
+]);
 const plain = { address: 'm/k', event: { type: 'go' }, seed: 1, base: undefined, lastNumber: 1 };
 const base = { address: 'm/k', text: stateJson(), timers: [], activities: [] };
 const adaptation = { event: upgradeEvent, base, value: base };
@@ -33,7 +36,7 @@ const heartbeat = call([], { duty: 'heartbeat' });
 /** Returns a leader whose log has these entries. Each tick takes `tickSteps`. */
 function lead(initial: readonly object[], tickSteps: object[] = []) {
   const [entries, decisions, queue]: [any[], any[], any[]] = [[...initial], [], []];
-  const [real, view] = [new Replica({ releases }), new Replica({ releases })];
+  const [real, view] = [new Replica({ codeVersions }), new Replica({ codeVersions })];
   real.install(Object.assign(emptyStore(), { upgradedFrom: Number(tickSteps.length > 0) }));
   const log = {
     clock: new ManualClock(),
@@ -72,7 +75,7 @@ function lead(initial: readonly object[], tickSteps: object[] = []) {
   view.chooseSemantics = () => ({ apply, tick: () => apply({ steps: tickSteps }) }) as never;
   const host = {
     log,
-    releases,
+    codeVersions,
     real,
     view,
     getStore: () => real.context.store,
@@ -160,7 +163,7 @@ describe('a seal', () => {
 
 it('after an election, each slice waits for a committed warning of its own', () => {
   const { seal, sealEarly, log, getStore, decisions, interrupter } = lead([call([{ ms: 41 }, {}])]);
-  getStore().reserveVersion();
+  getStore().reserveRevision();
   log.hasPeers = () => true;
   const stepCounts = [0, 1, 1, 2, 3].map((commitIndex) => {
     log.commitIndex = () => commitIndex;

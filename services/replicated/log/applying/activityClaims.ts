@@ -93,14 +93,14 @@ export function claimActivities(
     const wasLost = activity.claim !== undefined && !isHandedOver && isAttempt(activity.claim);
     const next = addClaim(store, { instance: claimed.instance, activity }, entry, wasLost);
     claimed.activities.set(number, chargeRate(store, next, rates?.[number], entry.at));
-    claimed.version = store.reserveVersion();
+    claimed.version = store.reserveRevision();
     claims.push([address, claimed.activities.get(number)!]);
   }
   const { lastNumber } = store;
-  for (const { instance, activities, version } of byAddress.values()) {
-    if (version === 0) continue;
+  for (const { instance, activities, version: revision } of byAddress.values()) {
+    if (revision === 0) continue;
     const next = { lastNumber, activities: [...activities.values()] };
-    store.change(Object.assign({}, instance, next), version);
+    store.change(Object.assign({}, instance, next), revision);
   }
   return claims.map(([address, activity]) => ({ instance: store.get(address)!, activity }));
 }
@@ -278,7 +278,9 @@ export function withAttemptFields(
   return { ...activity, uid: idempotencyKeyOf(activity, instance), attempt: 1 };
 }
 
-/** Releases the leader's claim on an activity, so that its current attempt counts for nothing. */
+/**
+ * CodeVersions the leader's claim on an activity, so that its current attempt counts for nothing.
+ */
 export function withoutClaim(activity: Activity, instance: Pick<Instance, 'address'>): Activity {
   const { claim: _, ...unclaimed } = withAttemptFields(activity, instance);
   return unclaimed;

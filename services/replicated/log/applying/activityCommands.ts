@@ -247,8 +247,8 @@ export class ActivityCommands {
   }
 
   /** Applies an event that a plain function action sent, if this group still runs the instance. */
-  relay({ address, delivery: sent, release }: RelayCommand, index: number): void {
-    const delivery = madeBy(release, sent);
+  relay({ address, delivery: sent, release: machinesVersion }: RelayCommand, index: number): void {
+    const delivery = madeBy(machinesVersion, sent);
     const { context, upgrader, outgoing, steps } = this.parts;
     const { store, logTimeMs } = context;
     upgrader.adapt(address);

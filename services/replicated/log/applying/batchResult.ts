@@ -27,9 +27,9 @@ export class BatchResultBuilder {
   /** Adds the `InstanceResult` of the event that has made the store's latest change. */
   addChange(
     { text, handled, replyJson }: Draft,
-    { version, machinesVersion }: Pick<InstanceStore, 'version' | 'machinesVersion'>,
+    { revision, machinesVersion }: Pick<InstanceStore, 'machinesVersion' | 'revision'>,
   ): void {
-    const view = `,"version":${version}${snapshotJson(text)}${replyFieldOf(replyJson)}`;
+    const view = `,"version":${revision}${snapshotJson(text)}${replyFieldOf(replyJson)}`;
     this.#append(
       `${this.#indexJson}${view}${this.#atJson},"handled":${handled}${endOf(machinesVersion)}`,
     );
@@ -48,11 +48,11 @@ export class BatchResultBuilder {
 /** Like `addChange`, outside a batch. The result can only be encoded as JSON. */
 export function changeResultOf(
   { text, handled, replyJson }: Draft,
-  { version, machinesVersion }: Pick<InstanceStore, 'version' | 'machinesVersion'>,
+  { revision, machinesVersion }: Pick<InstanceStore, 'machinesVersion' | 'revision'>,
   index: number,
   at: number,
 ): InstanceResult {
-  const view = `{"index":${index},"version":${version}${snapshotJson(text)},"at":${at}`;
+  const view = `{"index":${index},"version":${revision}${snapshotJson(text)},"at":${at}`;
   return new JsonText(
     `${view},"handled":${handled}${replyFieldOf(replyJson)}${endOf(machinesVersion)}`,
   ) as never;

@@ -82,10 +82,10 @@ export class ClientEvents {
     if (!this.needsReplies) return { index } as InstanceResult;
     const { logTimeMs: at, store, hasJsonResults } = this.parts.context;
     if (hasJsonResults && draft.isChanged) return changeResultOf(draft, store, index, at);
-    const { version, snapshot, release } = this.viewAfter(draft);
-    const result = { index, version, snapshot, at, handled: draft.handled };
+    const { version: revision, snapshot, release: machinesVersion } = this.viewAfter(draft);
+    const result = { index, version: revision, snapshot, at, handled: draft.handled };
     if (draft.replyJson !== undefined) Object.assign(result, { replyJson: draft.replyJson });
-    return release === undefined ? result : { ...result, release };
+    return machinesVersion === undefined ? result : { ...result, release: machinesVersion };
   }
 
   /** Applies events for several instances. Each is accepted or rejected on its own. */
@@ -219,8 +219,15 @@ export class ClientEvents {
     }
     const instance = isBatched || !this.needsReplies ? store.get(address) : undefined;
     if (instance !== undefined && instance.reason === undefined) {
-      const { version } = instance;
-      return { index, outcomes, at: logTimeMs, version, ...created, ...context.tagOf(instance) };
+      const { version: revision } = instance;
+      return {
+        index,
+        outcomes,
+        at: logTimeMs,
+        version: revision,
+        ...created,
+        ...context.tagOf(instance),
+      };
     }
     return { index, outcomes, ...created, ...this.#currentView(command, address, draft) };
   }
@@ -240,12 +247,12 @@ export class ClientEvents {
 
   viewAfter(draft: Draft): InstanceView {
     const { context } = this.parts;
-    const { version, machinesVersion } = context.store;
+    const { revision, machinesVersion } = context.store;
     if (!draft.isChanged) return context.viewOf(context.store.get(draft.address)!);
     const snapshot = wholeStateOf(draft);
     return machinesVersion > 1
-      ? { version, snapshot, release: machinesVersion }
-      : { version, snapshot };
+      ? { version: revision, snapshot, release: machinesVersion }
+      : { version: revision, snapshot };
   }
 
   /** Where new receipts go. */
@@ -406,22 +413,22 @@ export class ClientEvents {
     const { context } = this.parts;
     const instance = context.store.get(address);
     if (this.omitsState(command))
-      return { at: context.logTimeMs, version: (instance ?? context.store).version };
+      return { at: context.logTimeMs, version: instance?.version ?? context.store.revision };
     if (context.hasJsonResults && context.shownAsStored(address) !== undefined) {
-      const { version, text } = instance!;
+      const { version: revision, text } = instance!;
       return {
         at: context.logTimeMs,
-        version,
+        version: revision,
         snapshot: unparsedStateOf(text),
-        ...context.releaseTag,
+        ...context.versionTag,
       };
     }
     const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
-    const { version, state } = isCurrent
+    const { version: revision, state } = isCurrent
       ? { version: instance.version, state: wholeStateOf(draft) }
       : context.updateOf(address);
     const at = context.logTimeMs;
-    return { at, version, ...(state && { snapshot: state }), ...context.tagOf(instance) };
+    return { at, version: revision, ...(state && { snapshot: state }), ...context.tagOf(instance) };
   }
 }
 

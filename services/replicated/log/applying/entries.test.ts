@@ -8,18 +8,18 @@ import type { LimitOverrides } from '../../../../testSupport/actorProbes/limitOv
 import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { limits } from '../../model/limits.js';
 import { Rejection } from '../../model/rejection.js';
-import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';
+import { encodeVersions, newestSemantics } from '../../model/semanticsVersions.js';
 import { firesAtMs } from '../../model/state/instance.js';
 import { workOf } from '../../model/state/instanceStore.js';
 import { createMessage, lengthOf, messageLimits, watermarksOf } from '../../model/state/outbox.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { activity } from '../../step/activity.js';
-import { Releases } from '../../step/machineVersions.js';
+import { CodeVersions } from '../../step/machineVersions.js';
 import { cancellationOf } from '../../step/messages/links.js';
 import { reply } from '../../step/messages/reply.js';
 import { messageType, sendToInstance } from '../../step/messages/sendToInstance.js';
 import { Backpressure, endOfSpeculation, inboxEvent, StepTimeout } from '../../step/stepRunner.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { allShardsBut, chartsWith, put, stateJson } from '../../testSupport/stores.fixture.js';
 import { Replica } from '../replica.js';
 import type { EntryObserver } from './entryContext.js';
@@ -54,7 +54,7 @@ const machine = createMachine(
   } as never,
   { actors: { work: activity(async () => {}) } },
 );
-const releases = new Releases([{ ...releaseOf(machine), finalKeptMs: () => 100 }]);
+const codeVersions = new CodeVersions([{ ...versionCodeOf(machine), finalKeptMs: () => 100 }]);
 
 const eventOf = (event: string | object): object =>
   typeof event === 'string' ? { type: event } : event;
@@ -67,11 +67,11 @@ const tell = (to: string, event: string | object = 'note') => ({
 const lower = (overrides: LimitOverrides): void => onTestFinished(overrideLimits(overrides));
 const trace = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
 
-function setUp(rules: number = newestSemantics) {
-  const replica = new Replica({ releases });
+function setUp(level: number = newestSemantics) {
+  const replica = new Replica({ codeVersions });
   const { context } = replica;
   const store = Object.assign(context.store, {
-    semanticsLevel: rules,
+    semanticsLevel: level,
     charts: chartsWith({
       skeleton: { config: {}, actors: { work: 'activity' }, events: ['note', '@undelivered'] },
       handlers: { note: 'h' },
@@ -141,8 +141,8 @@ function setUp(rules: number = newestSemantics) {
 }
 
 /** The instance `k` runs an activity under `claim`. */
-function setUpWork(rules?: number) {
-  const group = setUp(rules);
+function setUpWork(level?: number) {
+  const group = setUp(level);
   group.send('work', { trace });
   return {
     ...group,
@@ -250,7 +250,7 @@ describe('a step', () => {
       },
     };
     expect(() => apply({ ...claim, ...command })).toThrow(endOfSpeculation);
-    expect(store.version).toBe(2);
+    expect(store.revision).toBe(2);
   });
 
   it('passes its trace to its messages and new activities, and not to timers', () => {
@@ -579,15 +579,15 @@ it.each<object>([
   { duty: 'repair', operation: 'pause' },
 ])('the command %j adapts its instance to a deploy before it changes it', (command) => {
   const [{ apply, claim, parts, store }, adapted] = [setUpWork(), [] as unknown[]];
-  parts.upgrader.adapt = (address) => void adapted.push([address, store.version]) as never;
+  parts.upgrader.adapt = (address) => void adapted.push([address, store.revision]) as never;
   apply({ ...claim, ...command });
   expect(adapted).toEqual([['m/k', 2]]);
 });
 
 it('versions never fall, and unknown rules stop the server', () => {
   const { apply, store } = setUp();
-  const upgrade = (release: number, rules: number) =>
-    apply({ duty: 'upgrade', release: encodeRelease({ release, rules }) }).reason;
+  const upgrade = (release: number, level: number) =>
+    apply({ duty: 'upgrade', release: encodeVersions({ release, rules: level }) }).reason;
   store.machinesVersion = 2;
   expect([
     upgrade(1, 1),
@@ -596,7 +596,7 @@ it('versions never fall, and unknown rules stop the server', () => {
     store.semanticsLevel,
     store.upgradedFrom,
   ]).toEqual(['invalid', undefined, undefined, newestSemantics, 0]);
-  const release = encodeRelease({ release: 0, rules: capabilities.separateRules });
+  const release = encodeVersions({ release: 0, rules: capabilities.separateRules });
   expect(() => apply({ duty: 'upgrade', release, rules: newestSemantics + 1 })).toThrow(
     CannotApply,
   );
@@ -800,8 +800,8 @@ it.each([
   [newestSemantics, new Error('no'), 'note @undelivered'],
 ])(
   'under rules %i, a bounce that waits twice and then throws %s shows watchers "%s"',
-  (rules, error, seen) => {
-    const { send, apply, errors, changes } = setUp(rules);
+  (level, error, seen) => {
+    const { send, apply, errors, changes } = setUp(level);
     errors.set('note', new Error('no')).set('@undelivered', new Backpressure('full'));
     send(tell('b'));
     apply({ duty: 'flush' });
@@ -1204,13 +1204,13 @@ describe('once a turn is over', () => {
     [{ duty: 'report', after: 0, reports: [{ kind: 'event', value: event }] }, 'activity'],
     [{ duty: 'relay', address: 'm/k', delivery: { event } }, 'action'],
   ])('%j follows the due timers of its instance, from level 8 on', (command, cause) => {
-    for (const rules of [7, 8]) {
-      const { send, apply, claim, entry, context, history } = setUpWork(rules);
+    for (const level of [7, 8]) {
+      const { send, apply, claim, entry, context, history } = setUpWork(level);
       send(arm('note'));
       context.runner.isTurnOver = () => true;
       entry.at = 10;
       apply({ ...claim, ...command });
-      expect(history()).toBe(`start event event ${rules === 8 ? 'timer ' : ''}${cause}`);
+      expect(history()).toBe(`start event event ${level === 8 ? 'timer ' : ''}${cause}`);
     }
   });
 

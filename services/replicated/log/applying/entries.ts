@@ -101,7 +101,7 @@ export class Entries {
 
   /** The version rises without a feed too, because a speculation does not know the feeds. */
   protected countErasure(): void {
-    this.parts.context.store.reserveVersion();
+    this.parts.context.store.reserveRevision();
   }
 
   protected returnsRejection(request: unknown): boolean {
@@ -118,15 +118,15 @@ export class Entries {
     messages.beginEntry();
   }
 
-  protected adoptSemantics(rules: number): void {
+  protected adoptSemantics(level: number): void {
     const { store } = this.parts.context;
-    if (rules > newestSemantics) {
+    if (level > newestSemantics) {
       const supported = `this release supports up to ${newestSemantics}`;
-      const reason = `the log uses rules ${rules}, and ${supported}`;
+      const reason = `the log uses rules ${level}, and ${supported}`;
       const remedy = 'start it with a newer release of raftchart';
       throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
     }
-    store.semanticsLevel = Math.max(rules, store.semanticsLevel);
+    store.semanticsLevel = Math.max(level, store.semanticsLevel);
   }
 
   /** Keeps the token of a claim in this entry at or above the floor of its time. */
@@ -162,7 +162,7 @@ export class Entries {
         return store.rates.expire(command.buckets, entry.at);
       case 'heartbeat':
         observer?.onHeartbeat(command);
-        return { version: store.version };
+        return { version: store.revision };
       case 'stable':
         return activities.markStable(command);
       case 'report':
@@ -243,16 +243,19 @@ export class Entries {
     const { context } = this.parts;
     const { store } = context;
     if (store.lastRestore?.tag === tag) return;
-    const version = Math.max(store.version + 1, floorAt(logTimeMs));
-    store.raiseCounters({ version, lastNumber: 0 });
-    store.lastRestore = { tag, version };
+    const revision = Math.max(store.revision + 1, floorAt(logTimeMs));
+    store.raiseCounters({ version: revision, lastNumber: 0 });
+    store.lastRestore = { tag, version: revision };
     if (!store.isSpeculative)
-      context.watchers.notifyAll(version, (address) => ({ ...context.updateOf(address), version }));
+      context.watchers.notifyAll(revision, (address) => ({
+        ...context.updateOf(address),
+        version: revision,
+      }));
   }
 
   /** The command names either the semantics or a version of the machines. */
-  #upgrade({ release: version, rules }: StoredVersions, since: number | undefined): void {
-    if (rules > 1) return this.adoptSemantics(rules);
+  #upgrade({ release: version, rules: level }: StoredVersions, since: number | undefined): void {
+    if (level > 1) return this.adoptSemantics(level);
     const { context, upgrader } = this.parts;
     const { store } = context;
     if (version < store.machinesVersion) {
@@ -262,9 +265,9 @@ export class Entries {
     const isNewer = version > store.machinesVersion;
     if (isNewer) upgrader.begin(version, since);
     // A server that needs the code of this version stops here if it lacks it.
-    context.release();
+    context.versionCode();
     // Watchers may lack the code of the version that produced the buffered changes.
-    if (isNewer) context.watchers.recent.reset(store.version);
+    if (isNewer) context.watchers.recent.reset(store.revision);
     upgrader.sweep();
   }
 }

@@ -70,7 +70,7 @@ describe('a history', () => {
     slow,
     async (_, history, isDevelopment, event) => {
       const machines = replicate({ user: createMachine({ on: { signUp: {} } }) }, { history });
-      definitionOf(machines).releases.isDevelopment = isDevelopment;
+      definitionOf(machines).codeVersions.isDevelopment = isDevelopment;
       const cluster = await createCluster({ servers: 1, stateMachine: machines });
       onTestFinished(() => cluster.stop());
       await machines.actor(cluster, 'user', 'ann').execute({ type: 'signUp', password: 'secret' });

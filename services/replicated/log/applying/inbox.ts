@@ -97,7 +97,9 @@ export class Inbox {
 
   /** Gives an instance's version to its waiting messages that name none. */
   beforeMigration(instance: Instance): void {
-    this.#rewrite(instance, (message) => this.outgoing.withRelease(message, instance.release));
+    this.#rewrite(instance, (message) =>
+      this.outgoing.withMachinesVersion(message, instance.release),
+    );
   }
 
   /** One `retry` of a parent also counts for the failures of children that wait in its inbox. */

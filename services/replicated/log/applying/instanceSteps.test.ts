@@ -7,7 +7,7 @@ import {
   overrideLimits,
 } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { attachSearch } from '../../leader/searchHooks.js';
-import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';
+import { encodeVersions, newestSemantics } from '../../model/semanticsVersions.js';
 import { firesAtMs } from '../../model/state/instance.js';
 import { activity } from '../../step/activity.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
@@ -47,7 +47,7 @@ const machine = createMachine({
 
 function setUp() {
   const log = new InstancesLog(machine, { effects: 'leader' });
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestSemantics }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: newestSemantics }) });
   return {
     log,
     notes: (key = 'k'): unknown => (log.state(key)?.context as any)?.notes,
@@ -227,31 +227,31 @@ it.each([
 
 it.each([2, newestSemantics])(
   'under rules %i, a step that emits no event object has no effect',
-  (rules) => {
+  (level) => {
     const actions = [note, emit(() => ({}) as never)];
     const log = new InstancesLog(
       createMachine({ context: { notes: [] }, on: { go: { actions } } } as never),
     );
-    log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+    log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: level }) });
     expect(() => log.send({ type: 'go' })).toThrow('must be an object with a type');
     expect(log.state()).toBeUndefined();
   },
 );
 
-function logAt(rules: number, config: object): InstancesLog {
+function logAt(level: number, config: object): InstancesLog {
   const log = new InstancesLog(createMachine({ context: { notes: [] }, ...config } as never), {
     effects: 'leader',
     traps: undefined,
   });
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: level }) });
   return log;
 }
 
 it.each([
   [2, { duty: 'send', ...address, events: [{ type: 'go' }] }, 'earlier release'],
   [2, { duty: 'results', index: 1, entries: [] }, 'earlier release'],
-])('a log under rules %i refuses %j', (rules, command, message) => {
-  expect(() => logAt(rules, {}).apply(command)).toThrow(message);
+])('a log under rules %i refuses %j', (level, command, message) => {
+  expect(() => logAt(level, {}).apply(command)).toThrow(message);
 });
 
 it('an action of the leader can send an event to its own instance', () => {

@@ -197,7 +197,7 @@ export class InstanceSteps {
 
   /** Batched commands share a log index, so the store's version varies their seeds. */
   protected salted(seed: number): number {
-    return (seed ^ Math.imul(this.context.store.version, 0x9e3779b1)) >>> 0;
+    return (seed ^ Math.imul(this.context.store.revision, 0x9e3779b1)) >>> 0;
   }
 
   /** Returns what `retry` delivers for an event whose sender was told that it has timed out. */

@@ -77,7 +77,7 @@ export class InstanceWriter {
     this.#outgoing.declineFailedEvent(instance);
     this.#inbox.discard(instance);
     this.#deadLetters.onRemoval(address, cause, isFinal);
-    this.notify({ address, version: store.version, text: undefined, emitted: [] });
+    this.notify({ address, version: store.revision, text: undefined, emitted: [] });
   }
 
   notify(change: Change): void {
@@ -87,12 +87,12 @@ export class InstanceWriter {
   /** Publishes the instance's latest change as the rejection of an event. */
   notifyRejection(address: string, event: Packed, error: Error): void {
     if (this.context.store.isSpeculative) return;
-    const { version, state } = this.context.updateOf(address);
+    const { version: revision, state } = this.context.updateOf(address);
     const rejected = { event: describeEvent(event), error };
     const instance = this.context.shownAsStored(address);
     const text = instance?.text ?? JSON.stringify(state);
     const delta = instance && deltaOf(instance, instance);
-    this.notify({ address, version, text, emitted: [], rejected, delta });
+    this.notify({ address, version: revision, text, emitted: [], rejected, delta });
   }
 
   /** Tells an instance's watchers that an event was rejected. That takes a change of its own. */
@@ -161,7 +161,7 @@ export class InstanceWriter {
       release: machinesVersion,
       layout,
     };
-    const instance = store.change(next, store.reserveVersion(), draft.speculated);
+    const instance = store.change(next, store.reserveRevision(), draft.speculated);
     if (store.isSpeculative) draft.speculated = instance;
     if (hasOutcome) this.#outgoing.reportEnd(instance);
     const delta = store.isSpeculative ? undefined : deltaOf(before, instance, draft.edit);

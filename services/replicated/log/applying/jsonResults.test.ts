@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { stringifyWithRawJson } from '../../../../actors/wire/rawJson.js';
 import type { Instances } from '../../instances.js';
-import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';
+import { encodeVersions, newestSemantics } from '../../model/semanticsVersions.js';
 import { replicate } from '../../replicate.js';
 import { reply } from '../../step/messages/reply.js';
 
@@ -19,7 +19,7 @@ it.each([1, 2])('results from stored texts equal the parsed ones, at version %i'
     let index = 0;
     const apply = (command: object) =>
       instances.apply(command as never, { index: ++index, term: 1, at: 2e12, random: () => 0 });
-    apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestSemantics }) });
+    apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: newestSemantics }) });
     const target = { machine: 'm', key: 'k', release: version };
     const results = ['\u0000raw', { b: '\ud800', 1: 2 }, 'x'.repeat(2_000)].flatMap((data) =>
       ['set', 'ask', 'unknown'].flatMap((type) => [

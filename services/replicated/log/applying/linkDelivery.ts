@@ -19,11 +19,17 @@ export function startChild(
   message: Message,
 ): boolean {
   const { store, logTimeMs } = context;
-  const { from, to: address, event, link, release = store.machinesVersion } = message;
+  const {
+    from,
+    to: address,
+    event,
+    link,
+    release: machinesVersion = store.machinesVersion,
+  } = message;
   const { senders, droppable } = message;
   const fields = { ...(senders && { senders }), ...(droppable && { droppable }) };
   const child = { address, parent: { address: from, id: link!.id, ...fields } };
-  const onRetry = { from, to: address, event, link: link!, release, ...fields };
+  const onRetry = { from, to: address, event, link: link!, release: machinesVersion, ...fields };
   try {
     // The timer that removes an earlier instance may be due.
     if (store.get(address)?.pause === undefined) timers.fireBeforeEvent(address);
@@ -37,7 +43,7 @@ export function startChild(
     }
     resolveAddress(parseAddress(address), context.catalog().machines);
     const { input: value } = unpack(JSON.parse(event), 'event') as { readonly input?: unknown };
-    const input = value === undefined ? undefined : { value, from: release };
+    const input = value === undefined ? undefined : { value, from: machinesVersion };
     steps.start(address, input, seedOf(logTimeMs, address), child.parent);
   } catch (thrown) {
     if (thrown instanceof CannotApply) throw thrown;
@@ -66,7 +72,7 @@ export function applyLinkEnd(
 ): boolean {
   const recover = (thrown: unknown): boolean =>
     message.isRetried === true && outgoing.retryChild(delivery, thrown);
-  const source = { number: context.store.version, cause: 'message', recover, onAdmitted } as const;
+  const source = { number: context.store.revision, cause: 'message', recover, onAdmitted } as const;
   return steps.applyInternalEvent(instance, madeBy(message.release, delivery), source);
 }
 

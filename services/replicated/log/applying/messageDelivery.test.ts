@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { newestSemantics } from '../../model/semanticsVersions.js';
-import { Releases } from '../../step/machineVersions.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { CodeVersions } from '../../step/machineVersions.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { Replica } from '../replica.js';
 
 const bounce = {
@@ -12,9 +12,11 @@ const bounce = {
   isBounce: true,
 } as const;
 
-function setUp(rules: number) {
-  const replica = new Replica({ releases: new Releases([releaseOf(createMachine({}))]) });
-  replica.context.store.semanticsLevel = rules;
+function setUp(level: number) {
+  const replica = new Replica({
+    codeVersions: new CodeVersions([versionCodeOf(createMachine({}))]),
+  });
+  replica.context.store.semanticsLevel = level;
   return replica.chooseSemantics().parts;
 }
 
@@ -35,7 +37,7 @@ it('an entry does not deliver the messages of an unfinished entry', () => {
   expect(deliver).not.toHaveBeenCalled();
 });
 
-it.each([4, newestSemantics])('under rules %i, a bounce does not create its receiver', (rules) => {
-  const { messages, context } = setUp(rules);
+it.each([4, newestSemantics])('under rules %i, a bounce does not create its receiver', (level) => {
+  const { messages, context } = setUp(level);
   expect([messages.deliver(bounce), context.store.instanceCount]).toEqual([true, 0]);
 });

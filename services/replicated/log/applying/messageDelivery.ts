@@ -176,7 +176,7 @@ export class MessageDelivery {
     for (const message of messages) {
       if (!store.outbox.isReceived(message)) {
         const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
-        const versioned = this.parts.outgoing.withRelease(message, sender.release);
+        const versioned = this.parts.outgoing.withMachinesVersion(message, sender.release);
         const admitted = mustWait ? undefined : this.admit(versioned, sender.charts);
         if (admitted === undefined || !this.deliver(admitted)) {
           waitingChannels.add(channelOf(message));

@@ -77,7 +77,7 @@ export class OutgoingMessages {
     const messages = events.map((sent) => {
       const encoded = encodeMessage(from, sent, this.context.catalog());
       const message: Message = { ...encoded, ...this.flagsOf(sent) };
-      return this.withRelease(this.withReturnFields(message, sent), store.machinesVersion);
+      return this.withMachinesVersion(this.withReturnFields(message, sent), store.machinesVersion);
     });
     for (const message of messages) store.work += lengthOf(message);
     if (
@@ -123,7 +123,7 @@ export class OutgoingMessages {
     const message = createMessage(address, parent!.address, outcome as unknown as Packed);
     const link = { kind: 'outcome', id: parent!.id } as const;
     this.#add(
-      this.withRelease({ ...message, link, ...fields }, this.context.store.machinesVersion),
+      this.withMachinesVersion({ ...message, link, ...fields }, this.context.store.machinesVersion),
     );
   }
 
@@ -158,7 +158,10 @@ export class OutgoingMessages {
     const bounce = isBounce
       ? { from: to, to, event }
       : createMessage(to, from, { ...fields, event: JSON.parse(event) as Packed });
-    const returned = this.withRelease(this.withReturnFields(bounce, { senders }), message.release);
+    const returned = this.withMachinesVersion(
+      this.withReturnFields(bounce, { senders }),
+      message.release,
+    );
     this.#messages.push({ ...returned, isBounce: true, ...(original && { original }) });
   }
 
@@ -173,7 +176,7 @@ export class OutgoingMessages {
   }
 
   /** Adds the version that has made a message, unless the message names it already. */
-  withRelease<M extends Message>(message: M, machinesVersion: number | undefined): M {
+  withMachinesVersion<M extends Message>(message: M, machinesVersion: number | undefined): M {
     return message.release !== undefined || !machinesVersion
       ? message
       : { ...message, release: machinesVersion };

@@ -158,9 +158,9 @@ export class RejectedMessages {
   /** Offers a late output to a parent that has not failed. Returns false if it must wait. */
   deliverLateOutput(message: Message, parent: Instance | undefined, late: LateOutput): boolean {
     const { deadLetters } = this.parts;
-    const { from, to, droppable, release, trace } = message;
+    const { from, to, droppable, release: machinesVersion, trace } = message;
     const event = copyJson({ type: '@lateOutput', ...late }) as Packed;
-    const fields = copyJson({ create: false, release, trace }) as Partial<Message>;
+    const fields = copyJson({ create: false, release: machinesVersion, trace }) as Partial<Message>;
     const letter = { ...createMessage(from, to, event), ...fields };
     const isActive = parent !== undefined && parseState(parent.text).status === 'active';
     const error = isActive ? refusalTexts.unhandled : refusalTexts[parent ? 'final' : 'missing'];
@@ -172,7 +172,7 @@ export class RejectedMessages {
       const declined = { ...letter, from: to, error, isDeclined: true } as const;
       const delivery = { event, ...routeOf(message), ...(isWorthKeeping && { declined }) };
       const onAdmitted = (draft?: Draft): void => void (isTaken = draft?.handled !== false);
-      if (!this.applyBounce(parent, madeBy(release, delivery), onAdmitted)) return false;
+      if (!this.applyBounce(parent, madeBy(machinesVersion, delivery), onAdmitted)) return false;
     } else if (parent !== undefined) this.recordIgnored(to, event);
     if (isTaken) return true;
     if (isWorthKeeping) deadLetters.add(letter, error);
@@ -208,7 +208,7 @@ export class RejectedMessages {
     onAdmitted?: (draft?: Draft) => void,
   ): boolean {
     const { context, steps } = this.parts;
-    const source = { number: context.store.version, cause: 'message', onAdmitted } as const;
+    const source = { number: context.store.revision, cause: 'message', onAdmitted } as const;
     return steps.applyInternalEvent(sender, delivery, source);
   }
 }
@@ -221,9 +221,14 @@ function routeOf({ senders = [] }: Message): Pick<Delivery, 'to' | 'fallbacks'> 
 
 /** Returns the message that goes back to the receiver if the sender does not take its bounce. */
 function declinedOf(bounce: Message, event: Packed): Message {
-  const { to: sender, original, senders, release, trace } = bounce;
+  const { to: sender, original, senders, release: machinesVersion, trace } = bounce;
   // The copy has no undefined fields, and so equals one that has passed through a snapshot.
-  const fields = copyJson({ ...original, senders, release, trace }) as Partial<Message>;
+  const fields = copyJson({
+    ...original,
+    senders,
+    release: machinesVersion,
+    trace,
+  }) as Partial<Message>;
   return { ...createMessage(sender, original!.to, event), ...fields, isDeclined: true };
 }
 

@@ -51,7 +51,7 @@ export class Repairs {
     upgrader.adapt(address);
     if (command.kind === 'forget') {
       this.#forget(address);
-      return { version: context.store.version };
+      return { version: context.store.revision };
     }
     const instance = context.store.get(address);
     if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
@@ -79,9 +79,9 @@ export class Repairs {
 
   #currentView(address: string): InstanceView & Backlog {
     const { context, inbox } = this.parts;
-    const { version, state } = context.updateOf(address);
+    const { version: revision, state } = context.updateOf(address);
     const tag = context.tagOf(context.store.get(address));
-    return { version, snapshot: state!, ...tag, ...inbox.backlogOf(address) };
+    return { version: revision, snapshot: state!, ...tag, ...inbox.backlogOf(address) };
   }
 
   /** Applies a command of the administration interface. */

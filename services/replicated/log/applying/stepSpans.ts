@@ -6,7 +6,7 @@ import { parseAddress } from '../../model/state/instance.js';
 import { isTracing, startSpan } from '../../model/tracing.js';
 import { clipEvent, shortMessageOf } from '../../reads/listing/instanceSummary.js';
 import { runDetached } from '../../sandbox/nodeActivityScope.js';
-import type { MachineRelease } from '../../step/machineVersions.js';
+import type { VersionCode } from '../../step/machineVersions.js';
 
 export interface TracedStep {
   readonly trace: string;
@@ -21,12 +21,12 @@ export interface TracedStep {
 export function traceStep(
   { trace, address, cause, event, outcome }: TracedStep,
   clock: Clock,
-  releases: readonly MachineRelease[],
+  versionCodes: readonly VersionCode[],
 ): void {
   if (!isTracing()) return;
   const { machine, key } = parseAddress(address);
   const { type } = clipEvent(event, 0);
-  const isNamed = releases.some((it) =>
+  const isNamed = versionCodes.some((it) =>
     it.machines.get(machine)?.chart.machine.events.includes(type),
   );
   const name = `${machine} ${isNamed ? type : kindOf(type)}`;

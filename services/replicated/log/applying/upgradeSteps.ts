@@ -10,7 +10,7 @@ import type { UpgraderHost } from './upgrader.js';
 export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): UpgraderHost {
   const { context, outgoing, inbox, writer } = parts;
   return {
-    releases: context.releases,
+    codeVersions: context.codeVersions,
     position: context.sweep,
     nowMs: () => context.nowMs(),
     getStore: () => context.store,
@@ -23,7 +23,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
       writer.record(draft.address, 'upgrade');
     },
     forget: (instance) => writer.forget(instance, 'expired'),
-    runCheck: (release, instance, compute) => context.runCheck(release, instance, compute),
+    runCheck: (versionCode, instance, compute) => context.runCheck(versionCode, instance, compute),
     runStep: (step, compute) => steps.run(step, compute),
     restore: (instance) => restoreRefused(parts, instance),
     fail: (instance, error) => refuse(parts, instance, error),
@@ -49,9 +49,9 @@ function restoreRefused({ context, writer, outgoing, inbox }: StepsParts, failed
   const text = isFinished
     ? JSON.stringify({ ...parseState(instance.text), status: 'done' })
     : instance.text;
-  const { address, version } = context.store.change({ ...instance, text, lastNumber });
+  const { address, version: revision } = context.store.change({ ...instance, text, lastNumber });
   writer.record(address, 'upgrade');
-  writer.notify({ address, version, text, emitted: [] });
+  writer.notify({ address, version: revision, text, emitted: [] });
   inbox.catchUpLater(address);
   if (isFinished) outgoing.reportEnd(context.store.get(address)!);
 }

@@ -8,7 +8,7 @@ import {
 import { upgrade } from '../../client/requestUpgrade.js';
 import type { Instances } from '../../instances.js';
 import { attachSearch } from '../../leader/searchHooks.js';
-import { encodeRelease } from '../../model/semanticsVersions.js';
+import { encodeVersions } from '../../model/semanticsVersions.js';
 import { toStored } from '../../model/state/commandCodec.js';
 import { workOf } from '../../model/state/instanceStore.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
@@ -18,9 +18,9 @@ import { activity } from '../../step/activity.js';
 import { reasonOf } from '../../step/adapting/fitCheck.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
 import type { Migrate } from '../../step/machineVersions.js';
-import { Releases } from '../../step/machineVersions.js';
+import { CodeVersions } from '../../step/machineVersions.js';
 import { Backpressure } from '../../step/stepRunner.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 import { LegacyUpgrader } from '../legacy/legacyUpgrader.js';
@@ -46,7 +46,7 @@ const chart = (open: object, states: object = {}) =>
 const timed = (ms: number) => chart({ after: { [ms]: 'ended' }, invoke: { src: 'work' } });
 
 /** Returns a log at version 1 with the instance `m/k`, on a server that also has version 2. */
-function setUp(rules: number, first: object, second: object, migrate?: Migrate) {
+function setUp(level: number, first: object, second: object, migrate?: Migrate) {
   const before = replicate({ m: first as never }, { finalKeptMs: 100 });
   const options = {
     version: 2,
@@ -58,7 +58,7 @@ function setUp(rules: number, first: object, second: object, migrate?: Migrate) 
   const log = new InstancesLog(
     replicate(second as never, options as never)('s1') as unknown as Instances,
   );
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: level }) });
   log.send({ type: 'look' });
   const connection = {
     query: async (query: never) => log.instances.query(query),
@@ -152,7 +152,7 @@ describe('a migration', () => {
 
 it('an upgrade whose new timers do not fit waits, and fails no instance', () => {
   const { log } = setUp(5, chart({}), { m: chart({ after: { 10: 'ended' } }) });
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 6 }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: 6 }) });
   const restore = overrideLimits({ timersMax: 0 });
   onTestFinished(restore);
   log.apply({ duty: 'upgrade', release: 2 });
@@ -175,7 +175,7 @@ it('a due timer waits until its instance can be adapted', () => {
   const { log } = setUp(5, chart({ after: { 10: 'ended' } }), {
     m: chart({ after: { 20: 'ended', 30: 'ended' } }),
   });
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 6 }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: 6 }) });
   const restore = overrideLimits({ timersMax: 0 });
   onTestFinished(restore);
   log.apply({ duty: 'upgrade', release: 2 });
@@ -192,7 +192,7 @@ it('an ended instance that one version refuses is ended again under the next', (
   const second = replicate({ m: chart({}) }, { version: 2, before: first, migrate });
   const log = new InstancesLog(second('s1'));
   log.send({ type: 'end' });
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 6 }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: 6 }) });
   log.apply({ duty: 'upgrade', release: 2 });
   expect(log.state()!.status).toBe('error');
   const mended = replicate(
@@ -206,7 +206,7 @@ it('an ended instance that one version refuses is ended again under the next', (
     position: {},
     getStore: () => store,
   } as never);
-  const { newest } = definitionOf(mended).releases;
+  const { newest } = definitionOf(mended).codeVersions;
   upgrader.activate({ set: chartSetOf(newest), release: 2, adapts: true });
   next.instances.tick(1);
   expect(next.state()).toMatchObject({ status: 'done', output: { $set: [1] } });
@@ -238,10 +238,10 @@ describe('the second check of an upgrade', () => {
     const { log } = setUp(2, chart({}), { m: chart({}) });
     log.send({ type: 'end' });
     const { store } = log.instances[attachSearch]();
-    const { releases } = definitionOf(replicate({ other: chart({}) }, { version: 2 }));
+    const { codeVersions } = definitionOf(replicate({ other: chart({}) }, { version: 2 }));
     new LegacyUpgrader({
       position: {},
-      releases,
+      codeVersions,
       runStep,
       getStore: () => store,
       draftOptions: () => ({}),
@@ -308,7 +308,7 @@ describe('the sweep of an upgrade', () => {
 });
 
 describe('in a table with one instance on each page', () => {
-  const [first, second] = [releaseOf(chart({})), releaseOf(chart({}), 2)];
+  const [first, second] = [versionCodeOf(chart({})), versionCodeOf(chart({}), 2)];
 
   /** The log has just switched to version 2. The host runs no step unless a test says so. */
   function startUpgrader(length: number, fields: object = {}, code = [second, first]) {
@@ -332,7 +332,7 @@ describe('in a table with one instance on each page', () => {
     };
     const host = {
       position: { nextPage: 0 },
-      releases: new Releases(code),
+      codeVersions: new CodeVersions(code),
       getStore: () => store,
       getRoom() {},
       draftOptions: () => drafted.options(),
@@ -399,7 +399,10 @@ describe('in a table with one instance on each page', () => {
   });
 
   it('the second check is full for the first 1,000 instances that have changed since', () => {
-    const unfit = releaseOf(chart({ invoke: { src: 'work', input: () => JSON.parse('{') } }), 2);
+    const unfit = versionCodeOf(
+      chart({ invoke: { src: 'work', input: () => JSON.parse('{') } }),
+      2,
+    );
     const { upgrader, host } = startUpgrader(1_002, { machinesVersion: 1 }, [unfit, first]);
     host.runStep.mockImplementation(({ address }, run) => /^m.(0|100.)$/u.test(address) && run());
     expect(() => upgrader.begin(2, 0)).toThrow('1 of m in "open" ("1000")');

@@ -22,8 +22,8 @@ import {
 import type { ComputedDraft, Draft } from '../../model/stepResult.js';
 import {
   hostedMachineOf,
-  type ReleaseChange,
   upgradeDraft,
+  type VersionChange,
 } from '../../step/adapting/adaptInstance.js';
 import {
   assertKeepsConversions,
@@ -33,11 +33,11 @@ import {
 import type { UpgradeCheckResult, UpgradeQuery } from '../../step/adapting/fitCheck.js';
 import { FitCheck, reasonOf, type StoredInstance } from '../../step/adapting/fitCheck.js';
 import { growthOf } from '../../step/adapting/migrationGrowth.js';
-import { chartSetOf, previousReleaseOf } from '../../step/adapting/skeleton.js';
+import { chartSetOf, previousCodeOf } from '../../step/adapting/skeleton.js';
 import type { DraftOptions } from '../../step/evaluation/instanceDraft.js';
 import {
-  type MachineRelease,
-  type Releases,
+  type CodeVersions,
+  type VersionCode,
   versionedStateOf,
 } from '../../step/machineVersions.js';
 import {
@@ -72,7 +72,7 @@ export interface SweepPosition {
 
 export interface UpgraderHost {
   readonly position: SweepPosition;
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   /** See `InstanceViews.nowMs`. */
   readonly nowMs: () => number;
   getStore(): InstanceStore;
@@ -82,7 +82,7 @@ export interface UpgraderHost {
   store(draft: Draft): void;
   forget(instance: Instance): void;
   /** Runs the code of `release` for an instance outside any log entry, within its time limit. */
-  runCheck<T>(release: MachineRelease, instance: Instance, compute: () => T): T;
+  runCheck<T>(versionCode: VersionCode, instance: Instance, compute: () => T): T;
   runStep<T>(step: Step, compute: () => T): T;
   /** Resumes an instance whose only failure was that earlier charts could not adapt it. */
   restore(instance: Instance): void;
@@ -110,30 +110,35 @@ export class Upgrader {
   /** Scans one batch of the table for instances that are incompatible with the new version. */
   check({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
     const [store, check] = [this.host.getStore(), new FitCheck()];
-    const { version } = store;
+    const { revision } = store;
     if (upgrade <= store.machinesVersion)
-      return { unfit: {}, version, ...(this.isAdapting && { isAdapting: true }) };
+      return { unfit: {}, version: revision, ...(this.isAdapting && { isAdapting: true }) };
     const target = this.targetOf(upgrade);
     const trial = (instance: Instance): MemorySize => this.tryInstance(instance, target);
     const next = check.addSlice(store, { page }, trial, this.host.nowMs);
-    return { ...check.findings(), version, room: this.host.getRoom(), ...(next && { next }) };
+    return {
+      ...check.findings(),
+      version: revision,
+      room: this.host.getRoom(),
+      ...(next && { next }),
+    };
   }
 
   /** Throws if an instance does not fit `target`. Returns its growth. */
-  tryInstance(instance: Instance, target: MachineRelease): MemorySize {
+  tryInstance(instance: Instance, target: VersionCode): MemorySize {
     const adapted = this.host.runCheck(target, instance, () => this.tryAdapting(instance, target));
     return growthOf(instance, adapted);
   }
 
-  protected targetOf(version: number): MachineRelease {
-    const { releases } = this.host;
-    if (releases.has(version)) return releases.get(version);
-    const reason = `the leader has version ${releases.newest.version} of the machines`;
+  protected targetOf(version: number): VersionCode {
+    const { codeVersions } = this.host;
+    if (codeVersions.has(version)) return codeVersions.get(version);
+    const reason = `the leader has version ${codeVersions.newest.version} of the machines`;
     throw new Rejection('invalid', `${reason}: deploy version ${version} to all servers first`);
   }
 
   /**
-   * Switches the log to `version`. Throws if an instance that has changed since the store version
+   * Switches the log to `version`. Throws if an instance that has changed since the revision
    * `since` is incompatible.
    */
   begin(version: number, since: number | undefined): void {
@@ -142,12 +147,12 @@ export class Upgrader {
     const set = this.host.runStep(step, () =>
       recordedAt(semanticsLevel, chartSetOf(this.targetOf(version))),
     );
-    if (since !== undefined) this.recheck(this.host.releases.codeFor(version), version, since);
+    if (since !== undefined) this.recheck(this.host.codeVersions.codeFor(version), version, since);
     this.activate({ set, release: version, adapts: true });
   }
 
   /** `target` is this server's code for `version`. */
-  protected recheck(target: MachineRelease, version: number, since: number): void {
+  protected recheck(target: VersionCode, version: number, since: number): void {
     const { table } = this.host.getStore();
     const changed = [...table.instances()].filter((it) => it.version > since);
     let count = 0;
@@ -177,7 +182,7 @@ export class Upgrader {
   }
 
   /** Switches the log to other charts. */
-  activate({ set, release, adapts, relabels }: Activation): void {
+  activate({ set, release: machinesVersion, adapts, relabels }: Activation): void {
     const store = this.host.getStore();
     if (relabels) {
       store.charts = new StoredCharts({ ...store.charts!.packed, active: set });
@@ -186,7 +191,7 @@ export class Upgrader {
     const isInUse = store.upgradedFrom === 0 && [0, set.version].includes(store.machinesVersion);
     store.charts = store.charts?.with(set) ?? StoredCharts.first(set, isInUse);
     if (adapts) store.upgradedFrom ||= store.machinesVersion;
-    store.machinesVersion = release;
+    store.machinesVersion = machinesVersion;
     this.rescan();
   }
 
@@ -233,7 +238,7 @@ export class Upgrader {
    * {@link Backpressure} if the step must wait.
    */
   adapt(address: string | undefined, isSweep = false): boolean {
-    const { releases } = this.host;
+    const { codeVersions } = this.host;
     const store = this.host.getStore();
     if (store.upgradedFrom === 0 || address === undefined) return false;
     const instance = store.get(address);
@@ -241,20 +246,21 @@ export class Upgrader {
       return false;
     const { charts } = store;
     // Without stored charts, a server that lacks one of the two versions must stop here.
-    const release = charts
-      ? releases.codeFor(store.machinesVersion)
-      : releases.get(store.machinesVersion);
-    if (charts === undefined) previousReleaseOf(instance, store, releases);
-    if (isLeftBehind(instance, charts ?? release)) {
+    const versionCode = charts
+      ? codeVersions.codeFor(store.machinesVersion)
+      : codeVersions.get(store.machinesVersion);
+    if (charts === undefined) previousCodeOf(instance, store, codeVersions);
+    if (isLeftBehind(instance, charts ?? versionCode)) {
       this.host.forget(instance);
       return true;
     }
     try {
       const upgrade = (): Draft => {
-        if (instance.release < release.version) assertKeepsConversions(instance, charts, release);
-        const previous = previousReleaseOf(instance, store, releases);
+        if (instance.release < versionCode.version)
+          assertKeepsConversions(instance, charts, versionCode);
+        const previous = previousCodeOf(instance, store, codeVersions);
         const options = optionsFor(instance, charts, this.host.draftOptions());
-        return upgradeDraft({ previous, release }, instance, options);
+        return upgradeDraft({ previous, versionCode }, instance, options);
       };
       this.host.store(this.#runStep(instance, upgrade, instance, isSweep));
       const { refusedBy, event } = instance.failure ?? {};
@@ -279,18 +285,24 @@ export class Upgrader {
     return instance.release !== machinesVersion || !charts.hasActiveLayout(instance);
   }
 
-  protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
-    const [{ releases }, store] = [this.host, this.host.getStore()];
+  protected tryAdapting(instance: Instance, versionCode: VersionCode): Draft | undefined {
+    const [{ codeVersions }, store] = [this.host, this.host.getStore()];
     const parked = parkedEventsOf(store, instance.address);
-    return adaptCopy(instance, parked, store, { releases, release }, this.host.draftOptions());
+    return adaptCopy(
+      instance,
+      parked,
+      store,
+      { codeVersions, versionCode },
+      this.host.draftOptions(),
+    );
   }
 
   /** Checks only that the state can be migrated. */
-  protected tryMigrating(instance: Instance, release: MachineRelease): void {
+  protected tryMigrating(instance: Instance, versionCode: VersionCode): void {
     const { stepContext, semantics } = this.host.draftOptions();
-    if (isLeftBehind(instance, release)) return;
-    const hosted = hostedMachineOf(release, instance.address);
-    const state = semantics.migrateForStep(release, versionedStateOf(instance), stepContext);
+    if (isLeftBehind(instance, versionCode)) return;
+    const hosted = hostedMachineOf(versionCode, instance.address);
+    const state = semantics.migrateForStep(versionCode, versionedStateOf(instance), stepContext);
     if (!hosted.hasState(state)) throw new MissingState();
   }
 }
@@ -322,18 +334,18 @@ export function adaptCopy(
   parked: readonly ParkedEvent[] | undefined,
   group: Pick<InstanceStore, 'upgradedFrom' | 'machinesVersion' | 'charts'>,
   {
-    releases,
-    release,
+    codeVersions,
+    versionCode,
     onAdapted,
-  }: Omit<ReleaseChange, 'previous'> & { readonly releases: Releases },
+  }: Omit<VersionChange, 'previous'> & { readonly codeVersions: CodeVersions },
   groupOptions: DraftOptions,
 ): ComputedDraft | undefined {
-  if (isLeftBehind(instance, release)) return undefined;
-  assertKeepsConversions(instance, group.charts, release, parked);
-  const previous = previousReleaseOf(instance, group, releases);
+  if (isLeftBehind(instance, versionCode)) return undefined;
+  assertKeepsConversions(instance, group.charts, versionCode, parked);
+  const previous = previousCodeOf(instance, group, codeVersions);
   const options = optionsFor(instance, group.charts, groupOptions);
-  const draft = upgradeDraft({ previous, release, onAdapted }, instance, options);
+  const draft = upgradeDraft({ previous, versionCode, onAdapted }, instance, options);
   if (instance.pause === undefined) return draft;
   // The copy also takes the transitions that would wait for the end of the pause.
-  return upgradeDraft({ previous, release }, { ...instance, pause: undefined }, options);
+  return upgradeDraft({ previous, versionCode }, { ...instance, pause: undefined }, options);
 }

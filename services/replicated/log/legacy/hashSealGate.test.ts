@@ -121,7 +121,7 @@ function gateOn(entries: any[][], logFields: object = {}, resultOf = (key: strin
     install: (next: typeof store) => (viewStore = next),
     chooseSemantics: () => ({ apply: (command: unknown) => call(command, viewStore) }),
   };
-  const releases = {
+  const codeVersions = {
     hasTimeLimit: true,
     upgradeTimeoutMs: 500,
     codeFor: () => ({ stepTimeoutMs: 500 }),
@@ -131,7 +131,7 @@ function gateOn(entries: any[][], logFields: object = {}, resultOf = (key: strin
     log,
     view,
     real,
-    releases,
+    codeVersions,
     interrupter,
     rewriteHistoryBeforeMs: 0,
     getStore: () => store,

@@ -7,7 +7,7 @@ const calls = { commands: [{}, undefined] };
 // Logs hold these hashes. The values come from the code of release 0.5.0.
 it('a state and an entry have the hashes of earlier releases', () => {
   const counters = {
-    version: 4,
+    revision: 4,
     semanticsLevel: 5,
     lastNumber: 6,
     upgradedFrom: 7,

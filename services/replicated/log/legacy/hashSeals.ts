@@ -54,7 +54,7 @@ function mix(hash: number, value: number): number {
 export function stateHashOf(store: InstanceStore): number {
   const { digest, outbox } = store;
   let hash = mix(mix(digest.low, digest.high), store.servedHash);
-  hash = mix(mix(hash, store.version), store.lastNumber);
+  hash = mix(mix(hash, store.revision), store.lastNumber);
   hash = mix(mix(mix(hash, store.machinesVersion), store.upgradedFrom), store.semanticsLevel);
   return mix(mix(mix(hash, outbox.length), outbox.lastNumber), outbox.hash);
 }

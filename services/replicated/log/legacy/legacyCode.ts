@@ -8,7 +8,7 @@ import type { StepResult } from '../../model/stepResult.js';
 import type { DraftOptions } from '../../step/evaluation/instanceDraft.js';
 import type { StepSemantics } from '../../step/evaluation/stepSemantics.js';
 import { MachineCode } from '../../step/machineCode.js';
-import type { MachineRelease } from '../../step/machineVersions.js';
+import type { VersionCode } from '../../step/machineVersions.js';
 import { isMessageEvent } from '../../step/messages/encodeMessage.js';
 import { isExtended } from '../../step/messages/links.js';
 import { Backpressure, type MachineStep } from '../../step/stepRunner.js';
@@ -27,7 +27,7 @@ export class Level9Code extends MachineCode {
   }
 
   protected hasCreateFalse(address: string): boolean {
-    return this.release().explicitMachines?.get(parseAddress(address).machine) === 'option';
+    return this.versionCode().explicitMachines?.get(parseAddress(address).machine) === 'option';
   }
 
   override get semantics(): StepSemantics {
@@ -37,11 +37,11 @@ export class Level9Code extends MachineCode {
 
 export class LegacyCode extends Level9Code {
   /** Throws `CannotApply` if this server lacks the version. */
-  override release(senderVersion = this.host.releases.newest.version): MachineRelease {
-    const { store, releases } = this.host;
+  override versionCode(senderVersion = this.host.codeVersions.newest.version): VersionCode {
+    const { store, codeVersions } = this.host;
     return store.logsResults
-      ? super.release()
-      : releases.get(store.machinesVersion || senderVersion);
+      ? super.versionCode()
+      : codeVersions.get(store.machinesVersion || senderVersion);
   }
 
   override get mayEndBatches(): boolean {
@@ -73,11 +73,11 @@ export class LegacyCode extends Level9Code {
     return this.host.store.logsResults && super.runsOnce;
   }
 
-  protected override get finalKeptMs(): MachineRelease['finalKeptMs'] {
-    const { store, releases } = this.host;
+  protected override get finalKeptMs(): VersionCode['finalKeptMs'] {
+    const { store, codeVersions } = this.host;
     return supports(store.semanticsLevel, 'versionedOptions')
       ? super.finalKeptMs
-      : releases.newest.finalKeptMs;
+      : codeVersions.newest.finalKeptMs;
   }
 }
 

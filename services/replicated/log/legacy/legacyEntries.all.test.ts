@@ -28,10 +28,10 @@ it.each([
   // Release 0.8.0 has given these.
   [8, 9, '3cd97af5be77'],
   [9, 9, 'df38c6b599ac'],
-])('logs under rules %i and then %i keep their results and snapshots', (rules, later, expected) => {
+])('logs under rules %i and then %i keep their results and snapshots', (level, later, expected) => {
   const hash = createHash('sha1');
   for (const seed of [1, 2, 3, 4])
-    hash.update(playRandomLog(library, rules, later, seed).join('\n'));
+    hash.update(playRandomLog(library, level, later, seed).join('\n'));
   expect(hash.digest('hex').slice(0, 12)).toBe(expected);
 });
 
@@ -54,8 +54,8 @@ it.each([
   ['endedLinks', 7, '4314b04e44bf'],
 ] as const)(
   'the log %s under rules %i keeps its results and snapshots',
-  (name, rules, expected) => {
-    const hash = createHash('sha1').update(scriptedLogs[name](library, rules).join('\n'));
+  (name, level, expected) => {
+    const hash = createHash('sha1').update(scriptedLogs[name](library, level).join('\n'));
     expect(hash.digest('hex').slice(0, 12)).toBe(expected);
   },
 );

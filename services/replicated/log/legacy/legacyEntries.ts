@@ -143,7 +143,7 @@ export class LegacyEntries extends Level9Entries {
     super.adoptSemantics(semanticsLevel);
     if (wasBounded || !store.isBounded) return;
     store.workMax = limits.workPerEntryMax;
-    if (store.version > 0) this.#digests?.requireDigest();
+    if (store.revision > 0) this.#digests?.requireDigest();
   }
 }
 

@@ -2,14 +2,14 @@ import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { pack } from '../../model/packing/pack.js';
-import { encodeRelease } from '../../model/semanticsVersions.js';
+import { encodeVersions } from '../../model/semanticsVersions.js';
 import { replicate } from '../../replicate.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import { random, seedOf } from '../../sandbox/stepContext.js';
 import { activity } from '../../step/activity.js';
-import { Releases } from '../../step/machineVersions.js';
+import { CodeVersions } from '../../step/machineVersions.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { emptyStore, put } from '../../testSupport/stores.fixture.js';
 import { LegacyCode } from './legacyCode.js';
@@ -17,9 +17,9 @@ import { LegacyUpgrader } from './legacyUpgrader.js';
 
 const go = { type: 'go' };
 
-function logAt(rules: number, config: object, options?: object): InstancesLog {
+function logAt(level: number, config: object, options?: object): InstancesLog {
   const log = new InstancesLog(createMachine(config as never), options);
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+  log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: level }) });
   return log;
 }
 
@@ -30,18 +30,18 @@ it('the encoding of an old tick ends with it', () => {
   expect(pack(Buffer.of(1), '')).toEqual({ $buffer: 'AQ==' });
 });
 
-it.each([2, 4])('the seed of a step under rules %i is salted only from rules 4 on', (rules) => {
-  const log = logAt(rules, { on: { go: { actions: assign(() => ({ drawn: random() })) } } });
+it.each([2, 4])('the seed of a step under rules %i is salted only from rules 4 on', (level) => {
+  const log = logAt(level, { on: { go: { actions: assign(() => ({ drawn: random() })) } } });
   for (let n = 0; n < 2; n++) log.send(go);
   const unsalted = inSandbox({ at: 0, seed: seedOf(log.index, 'm/k') }, '', random);
-  expect(Object(log.state()!.context).drawn === unsalted).toBe(rules < 4);
+  expect(Object(log.state()!.context).drawn === unsalted).toBe(level < 4);
 });
 
-it.each([5, 6])('an activity under rules %i stores its trace only from rules 6 on', (rules) => {
-  const log = logAt(rules, { invoke: { src: activity(async () => {}) } });
+it.each([5, 6])('an activity under rules %i stores its trace only from rules 6 on', (level) => {
+  const log = logAt(level, { invoke: { src: activity(async () => {}) } });
   const trace = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
   log.apply({ duty: 'send', machine: 'm', key: 'k', events: [go], trace });
-  expect(snapshotText(log).includes(trace)).toBe(rules === 6);
+  expect(snapshotText(log).includes(trace)).toBe(level === 6);
 });
 
 it('under rules 4, the watchers of a sender hear of its rejected message', () => {
@@ -63,13 +63,13 @@ it('a message with create: false waits for a newer level, and says so', () => {
 it.each([
   [4, 200],
   [5, 100],
-])('under rules %i, a final instance of the earlier version stays for %i ms', (rules, ms) => {
+])('under rules %i, a final instance of the earlier version stays for %i ms', (level, ms) => {
   const config = {
     initial: 'a',
     states: { a: { on: { go: 'b' } }, b: { type: 'final' } },
   } as const;
   const before = replicate({ m: createMachine(config) }, { finalKeptMs: 100 });
-  const log = logAt(rules, config, { version: 2, before, finalKeptMs: 200 });
+  const log = logAt(level, config, { version: 2, before, finalKeptMs: 200 });
   log.apply({ duty: 'upgrade', release: 1 });
   log.send(go);
   expect(log.instances.dueMs()).toBe(ms);
@@ -89,13 +89,16 @@ it('under rules 4, each upgrade adapts the idle instances', () => {
 });
 
 /** Returns a server whose instance `m/k` is at version 1. Version 2 has these changes. */
-function upgradeTo(rules: number, config: object, fields: object = {}) {
+function upgradeTo(level: number, config: object, fields: object = {}) {
   const machineOf = (more: object) => createMachine({ initial: 'a', states: { a: {} }, ...more });
-  const newest = { ...releaseOf(machineOf(config), 2), ...fields };
-  const [releases, store] = [new Releases([newest, releaseOf(machineOf({}))]), emptyStore(rules)];
-  const code = new LegacyCode({ releases, store, logTimeMs: 0 } as never);
+  const newest = { ...versionCodeOf(machineOf(config), 2), ...fields };
+  const [codeVersions, store] = [
+    new CodeVersions([newest, versionCodeOf(machineOf({}))]),
+    emptyStore(level),
+  ];
+  const code = new LegacyCode({ codeVersions, store, logTimeMs: 0 } as never);
   const upgrader = new LegacyUpgrader({
-    releases,
+    codeVersions,
     position: { nextPage: 0, hasSkippedInstances: false },
     getStore: () => store,
     getRoom: () => undefined,
@@ -122,11 +125,11 @@ it('under rules 2, the check finds a migration that the next step would refuse',
 
 const payloads = new Map([['m', { events: { go: () => ({ type: 'converted' }) } }]]);
 
-it.each([5, 6])('a step under rules %i converts its event only from rules 6 on', (rules) => {
-  const { store, code, instance: base } = upgradeTo(rules, { on: { converted: {} } }, { payloads });
+it.each([5, 6])('a step under rules %i converts its event only from rules 6 on', (level) => {
+  const { store, code, instance: base } = upgradeTo(level, { on: { converted: {} } }, { payloads });
   store.machinesVersion = 2;
   const step = { base, delivery: { event: go, from: 1 }, seed: 0, lastNumber: 0 };
-  expect(code.compute(step as never).handled).toBe(rules === 6);
+  expect(code.compute(step as never).handled).toBe(level === 6);
 });
 
 it.each([
@@ -134,12 +137,12 @@ it.each([
   [5, false],
 ])(
   'the entry that switches to rules %i delivers messages beyond its budget: %s',
-  (rules, isAll) => {
+  (level, isAll) => {
     onTestFinished(overrideLimits({ workPerEntryMax: 1 }));
     const actions = ['a', 'b', 'c'].map((key) => sendToInstance('m', key, go));
     const log = logAt(4, { after: { 10: { actions } } });
     log.send(go);
-    log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) }, 10);
+    log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: level }) }, 10);
     expect(log.state('c') !== undefined).toBe(isAll);
   },
 );

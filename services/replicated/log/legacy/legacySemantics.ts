@@ -49,7 +49,7 @@ class LegacyOutgoingMessages extends level7Semantics.OutgoingMessages {
     super.send(from, events);
   }
 
-  override withRelease<M extends Message>(message: M): M {
+  override withMachinesVersion<M extends Message>(message: M): M {
     return message;
   }
 

@@ -2,21 +2,21 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, emit, enqueueActions } from 'xstate';
 import { activity } from '../../step/activity.js';
 import { HostedMachine } from '../../step/evaluation/hostedMachine.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { legacySteps } from './legacySteps.js';
 import { SingleActorStepper } from './singleActorStepper.js';
 
 const context = { at: 0, seed: 1 };
 const state = { status: 'active', value: {}, context: {} } as const;
 
-function begin(rules: number, config: object, traps?: boolean) {
+function begin(level: number, config: object, traps?: boolean) {
   const machine = createMachine(config as never);
   const hosted = new HostedMachine({ name: 'm', machine, input: () => undefined, traps });
-  return legacySteps(rules).runnerOf(hosted).begin('k', context);
+  return legacySteps(level).runnerOf(hosted).begin('k', context);
 }
 
-it.each([1, 2, 4, 5])('rules %i have only the parts of a step that their release had', (rules) => {
-  const steps = legacySteps(rules);
+it.each([1, 2, 4, 5])('rules %i have only the parts of a step that their release had', (level) => {
+  const steps = legacySteps(level);
   const [text, delivery] = ['x'.repeat(2 ** 14), { event: {} }];
   const sinceRules5 = [
     steps.cachedLengthMin <= text.length,
@@ -24,27 +24,27 @@ it.each([1, 2, 4, 5])('rules %i have only the parts of a step that their release
     steps.copy(delivery) !== delivery,
     steps.digestOf(text) !== undefined,
   ];
-  expect(sinceRules5).toEqual(Array(4).fill(rules >= 5));
+  expect(sinceRules5).toEqual(Array(4).fill(level >= 5));
   const timer = { id: 't', dueMs: 1, number: 1, event: null };
-  expect(steps.addTimer([timer], { ...timer, number: 2 })).toHaveLength(rules === 1 ? 1 : 2);
+  expect(steps.addTimer([timer], { ...timer, number: 2 })).toHaveLength(level === 1 ? 1 : 2);
   const store = expect(() => steps.assertStorable({ ...state, status: 'error' }));
-  (rules === 1 ? store.not : store).toThrow();
+  (level === 1 ? store.not : store).toThrow();
 });
 
 it.each([
   [2, ['from 1 at 9']],
   [4, ['from 1 at 0']],
   [5, ['from 1 at 0', 'from 2 at 0']],
-])('under rules %i, a state that skips a version in Tokyo migrates %j', (rules, expected) => {
+])('under rules %i, a state that skips a version in Tokyo migrates %j', (level, expected) => {
   vi.stubEnv('TZ', 'Asia/Tokyo');
   onTestFinished(() => void vi.unstubAllEnvs());
   const calls: string[] = [];
-  const earlier = releaseOf(createMachine({}), 2, (old, from) => {
+  const earlier = versionCodeOf(createMachine({}), 2, (old, from) => {
     calls.push(`from ${from} at ${new Date().getHours()}`);
     return old;
   });
-  const release = { ...earlier, version: 3, traps: false, earlier };
-  legacySteps(rules).migrateForStep(release, { address: 'm/k', state, from: 1 }, context);
+  const versionCode = { ...earlier, version: 3, traps: false, earlier };
+  legacySteps(level).migrateForStep(versionCode, { address: 'm/k', state, from: 1 }, context);
   expect(calls).toEqual(expected);
 });
 

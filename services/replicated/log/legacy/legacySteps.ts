@@ -90,11 +90,11 @@ export function legacySteps(semanticsLevel: number): StepSemantics {
 }
 
 function migratorOf(semanticsLevel: number): StepSemantics['migrate'] {
-  return (release, versioned, context) => {
+  return (versionCode, versioned, context) => {
     const { address } = versioned;
     let { state, from } = versioned;
-    for (const link of migrationsFrom(release, from)) {
-      if (link !== release && !supports(semanticsLevel, 'chainedMigrations')) continue;
+    for (const link of migrationsFrom(versionCode, from)) {
+      if (link !== versionCode && !supports(semanticsLevel, 'chainedMigrations')) continue;
       const isSystem = semanticsLevel >= actorSystemSemantics || state.lastActor !== undefined;
       const extension = isSystem ? placeholdersWith(withErrors) : undefined;
       const migrate = prepareMigration(link, { address, state, from }, extension);

@@ -5,7 +5,7 @@
 import { supports } from '../../../../actors/capabilities.js';
 import type { Instance } from '../../model/state/instance.js';
 import type { Draft } from '../../model/stepResult.js';
-import type { MachineRelease } from '../../step/machineVersions.js';
+import type { VersionCode } from '../../step/machineVersions.js';
 import { MigrationTimeout } from '../../step/timeLimit.js';
 import { Upgrader } from '../applying/upgrader.js';
 import { olderServerReason } from './singleActorStepper.js';
@@ -25,16 +25,16 @@ export class LegacyUpgrader extends Upgrader {
     if (store.logsResults) return super.begin(version, since);
     // Release 0.1.0 has no check.
     if (since !== undefined && supports(store.semanticsLevel, 'failedInstances'))
-      this.recheck(this.host.releases.get(version), version, since);
+      this.recheck(this.host.codeVersions.get(version), version, since);
     if (store.hasActorSystems) store.upgradedFrom ||= store.machinesVersion;
     store.machinesVersion = version;
     this.rescan();
   }
 
-  protected override tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
-    if (this.host.getStore().hasActorSystems) return super.tryAdapting(instance, release);
-    this.tryMigrating(instance, release);
-    const draft = super.tryAdapting(instance, release);
+  protected override tryAdapting(instance: Instance, versionCode: VersionCode): Draft | undefined {
+    if (this.host.getStore().hasActorSystems) return super.tryAdapting(instance, versionCode);
+    this.tryMigrating(instance, versionCode);
+    const draft = super.tryAdapting(instance, versionCode);
     if (!draft || describePendingWork(draft) === describePendingWork(instance)) return draft;
     throw new Error(`its timers or invocations must change, but ${olderServerReason}`);
   }

@@ -61,11 +61,13 @@ class Level7Inbox extends level8Semantics.Inbox {
 
   override beforeMigration(instance: Instance): void {
     const [{ store, logTimeMs }, { outgoing }] = [this.context, this];
-    const { address, pause, failure, release } = instance;
+    const { address, pause, failure, release: machinesVersion } = instance;
     for (const bounce of failure === undefined ? [] : store.outbox.unpark(address))
-      store.outbox.park(outgoing.withRelease(bounce, release), logTimeMs);
+      store.outbox.park(outgoing.withMachinesVersion(bounce, machinesVersion), logTimeMs);
     if (pause === undefined || pause.inbox.every((it) => it.release !== undefined)) return;
-    const inbox = pause.inbox.map((message) => outgoing.withRelease(message, release));
+    const inbox = pause.inbox.map((message) =>
+      outgoing.withMachinesVersion(message, machinesVersion),
+    );
     store.change({ ...instance, pause: { ...pause, inbox }, lastNumber: store.lastNumber });
   }
 }

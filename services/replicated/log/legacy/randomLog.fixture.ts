@@ -57,12 +57,12 @@ function chartOf(library: Library, delayMs: number, sendsMessages: boolean) {
   );
 }
 
-/** Returns the result of each entry, and snapshots. Half way, the log adopts `laterRules`. */
-export function playRandomLog(library: Library, rules: number, laterRules: number, seed: number) {
+/** Returns the result of each entry, and snapshots. Half way, the log adopts `laterLevel`. */
+export function playRandomLog(library: Library, level: number, laterLevel: number, seed: number) {
   let state = seed;
   const below = (n: number) => ((state = (Math.imul(state, 1103515245) + 12345) | 0) >>> 12) % n;
   const pick = <T>(...items: T[]): T => items[below(items.length)]!;
-  const chart = (delayMs: number) => ({ m: chartOf(library, delayMs, rules >= 4) });
+  const chart = (delayMs: number) => ({ m: chartOf(library, delayMs, level >= 4) });
   const before = library.replicate(chart(200), { finalKeptMs: 30, traps: false });
   const migrate = (old: any) => ({ ...old, context: { n: old.context.n + 100 } });
   // Each server records histories by its own options, and these are the default of those releases.
@@ -126,9 +126,9 @@ export function playRandomLog(library: Library, rules: number, laterRules: numbe
   ];
   const adopt = (level: number) => ({ duty: 'upgrade', release: (level - 1) * 1e15 || 1 });
   const planned = new Map<number, object>([
-    [1, adopt(rules)],
+    [1, adopt(level)],
     [2, { duty: 'upgrade', release: 1 }],
-    [75, adopt(laterRules)],
+    [75, adopt(laterLevel)],
     [pick(50, 100), { duty: 'upgrade', release: 2, since: 0 }],
   ]);
   const lines: string[] = [];

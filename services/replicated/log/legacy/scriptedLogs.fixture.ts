@@ -16,7 +16,7 @@ class ScriptedLog {
   #index = 0;
   #atMs = 0;
 
-  constructor(library: ScriptLibrary, rules: number, configs: object, options?: object) {
+  constructor(library: ScriptLibrary, level: number, configs: object, options?: object) {
     const machines = Object.entries(configs).map(([name, config]) => [
       name,
       library.createMachine({ context: { notes: [] }, ...config }),
@@ -24,7 +24,7 @@ class ScriptedLog {
     // Each server records histories by its own options.
     const allOptions = { traps: false, history: false, ...options };
     this.#machine = library.replicate(Object.fromEntries(machines), allOptions as never)('s1');
-    this.apply({ duty: 'upgrade', release: (rules - 1) * 1e15 });
+    this.apply({ duty: 'upgrade', release: (level - 1) * 1e15 });
     this.apply({ duty: 'upgrade', release: 1 });
   }
 
@@ -69,9 +69,9 @@ function tellOf({ sendToInstance }: ScriptLibrary, options?: object): object {
 }
 
 /** An activity reports an event, a duplicate of it, and progress. */
-function reports(library: ScriptLibrary, rules: number): string[] {
+function reports(library: ScriptLibrary, level: number): string[] {
   const invoke = { src: library.activity(async () => {}) };
-  const log = new ScriptedLog(library, rules, { m: { invoke, on: { note: noteOf(library) } } });
+  const log = new ScriptedLog(library, level, { m: { invoke, on: { note: noteOf(library) } } });
   log.send('m', 'k', { type: 'note' });
   log.apply({ duty: 'claim', numbers: [1] });
   const report = (after: number, item: object) =>
@@ -84,20 +84,20 @@ function reports(library: ScriptLibrary, rules: number): string[] {
 }
 
 /** The step of a timer needs feature level 7, so the timer is held, also when long overdue. */
-function heldTimer(library: ScriptLibrary, rules: number): string[] {
+function heldTimer(library: ScriptLibrary, level: number): string[] {
   const after = { 10: tellOf(library, { create: false }) };
-  const log = new ScriptedLog(library, rules, { sender: { after }, receiver: {} });
+  const log = new ScriptedLog(library, level, { sender: { after }, receiver: {} });
   log.send('sender', 's', { type: 'other' });
   for (const ms of [10, 60_000, 60_000]) log.tickAfter(ms);
   return log.lines;
 }
 
 /** An event and messages find no instance of a machine that only `start` may create. */
-function missingReceiver(library: ScriptLibrary, rules: number): string[] {
+function missingReceiver(library: ScriptLibrary, level: number): string[] {
   const sender = { on: { tell: tellOf(library) } };
   const receiver = { on: { note: noteOf(library) } };
   const options = { create: { receiver: false } };
-  const log = new ScriptedLog(library, rules, { sender, receiver }, options);
+  const log = new ScriptedLog(library, level, { sender, receiver }, options);
   log.apply({ duty: 'send', machine: 'receiver', key: 'r', events: [{ type: 'note' }], id: 'i' });
   log.send('sender', 's', { type: 'tell', text: 'early' });
   log.apply({ duty: 'send', machine: 'receiver', key: 'r', events: [], start: {} });
@@ -107,10 +107,10 @@ function missingReceiver(library: ScriptLibrary, rules: number): string[] {
 }
 
 /** A paused instance fills its inbox, refuses the messages of three senders, and is resumed. */
-function fullInbox(library: ScriptLibrary, rules: number): string[] {
+function fullInbox(library: ScriptLibrary, level: number): string[] {
   const sender = { on: { tell: tellOf(library) } };
   const receiver = { on: { note: noteOf(library) } };
-  const log = new ScriptedLog(library, rules, { sender, receiver });
+  const log = new ScriptedLog(library, level, { sender, receiver });
   log.send('receiver', 'r', { type: 'note' });
   log.repair('pause', 'receiver', 'r');
   const padding = 'x'.repeat(220_000);
@@ -123,7 +123,7 @@ function fullInbox(library: ScriptLibrary, rules: number): string[] {
 }
 
 /** One child instance finishes, one handles its cancellation, and one does not. */
-function endedLinks(library: ScriptLibrary, rules: number): string[] {
+function endedLinks(library: ScriptLibrary, level: number): string[] {
   const note = noteOf(library);
   const childWith = (on: object) => ({
     initial: 'open',
@@ -134,7 +134,7 @@ function endedLinks(library: ScriptLibrary, rules: number): string[] {
     src: (library.instance as any)(machine, () => 'c'),
     onDone: note,
   }));
-  const log = new ScriptedLog(library, rules, {
+  const log = new ScriptedLog(library, level, {
     parent: { initial: 'a', states: { a: { invoke, on: { leave: 'b' } }, b: {} } },
     finishing: childWith({}),
     careful: childWith({ '@cancelled': note }),

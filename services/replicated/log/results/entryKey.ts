@@ -15,9 +15,9 @@ function mixAll({ low, high }: StateDigest, values: readonly number[]): StateDig
 
 /** Returns the hash of the replicated state, in constant time. */
 function stateHashOf(store: InstanceStore): StateDigest {
-  const { version, lastNumber, machinesVersion, upgradedFrom, servedHash, outbox, receipts } =
+  const { revision, lastNumber, machinesVersion, upgradedFrom, servedHash, outbox, receipts } =
     store;
-  const counters = [version, lastNumber, machinesVersion, upgradedFrom, servedHash];
+  const counters = [revision, lastNumber, machinesVersion, upgradedFrom, servedHash];
   const hash = mixAll(store.digest, counters);
   const chartsHash = store.charts?.hash ?? 0;
   return mixAll(hash, [

@@ -321,7 +321,7 @@ describe('the gate before entry 2', () => {
   it('checks the state even for an entry without steps, unless history may be rewritten', () => {
     const { gate, seal, store, host } = setUp([]);
     seal([]);
-    store.reserveVersion();
+    store.reserveRevision();
     expect(() => gate.admit(2)).toThrow('another state');
     host.rewriteHistoryBeforeMs = 1;
     expect(gate.admit(2)).toBe(true);
@@ -338,7 +338,7 @@ it('the keys of entries never change, because stored logs have them', () => {
 it.each([
   [6, true],
   [7, false],
-])('under rules %i, the wait of a link needs a seal: %s', (rules, needsSeal) => {
+])('under rules %i, the wait of a link needs a seal: %s', (level, needsSeal) => {
   const calls = { commands: [{ duty: 'linkWait' }] };
-  expect(mayStep(emptyStore(rules), { index: 1, term: 1, stampMs: 0 }, calls)).toBe(needsSeal);
+  expect(mayStep(emptyStore(level), { index: 1, term: 1, stampMs: 0 }, calls)).toBe(needsSeal);
 });

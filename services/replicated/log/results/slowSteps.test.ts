@@ -76,7 +76,7 @@ it.each([
 ])(
   'after the terms %j, a limit of %d ms allows %i ms of silence',
   (terms, upgradeTimeoutMs, ms) => {
-    const { log, steps } = setUp({ releases: { upgradeTimeoutMs } });
+    const { log, steps } = setUp({ codeVersions: { upgradeTimeoutMs } });
     const term = terms.at(-1)!;
     const entries = terms.map((entryTerm) => ({ term: entryTerm }));
     Object.assign(log, {

@@ -17,12 +17,12 @@ import type { LogAhead, UpcomingEntry } from '../../../../actors/applying/logAhe
 import { limits } from '../../model/limits.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import type { Interrupter } from '../../sandbox/interrupter.js';
-import type { Releases } from '../../step/machineVersions.js';
+import type { CodeVersions } from '../../step/machineVersions.js';
 
 /** A state machine that reads ahead in its log. */
 export interface LogHost {
   readonly log: LogAhead<unknown>;
-  readonly releases: Releases;
+  readonly codeVersions: CodeVersions;
   /** Without an interrupter, this server times out no step. */
   readonly interrupter: Interrupter | undefined;
   /** Entries with an earlier timestamp may have other results than their seals record. */
@@ -68,7 +68,7 @@ export class SlowSteps {
   onEntry({ term, stampMs }: UpcomingEntry): void {
     if (term === this.#term) return;
     this.#term = term;
-    if (this.#host.getStore().version === 0) return;
+    if (this.#host.getStore().revision === 0) return;
     this.#termStartMs = stampMs;
     if (this.#host.log.hasLostLeader?.() !== false) this.#expect(stampMs + retriesMs);
   }
@@ -106,8 +106,8 @@ export class SlowSteps {
 
   /** Returns how long the leader may be silent while it runs the steps of an entry, in ms. */
   silenceMsFor(entry: UpcomingEntry): number {
-    const { log, releases } = this.#host;
-    const { upgradeTimeoutMs: ms } = releases;
+    const { log, codeVersions } = this.#host;
+    const { upgradeTimeoutMs: ms } = codeVersions;
     const limitMs = Math.max(limits.stepTimeoutMs, Number.isFinite(ms) ? ms : 0);
     return silenceFactor * limitMs * 2 ** Math.min(doublingsMax, lostLeaderCount(log, entry));
   }

@@ -71,7 +71,7 @@ export class Speculation {
     context.onTransitions = onTransitions;
     Object.assign(context.sweep, sweep);
     this.#limitFactor = limitFactor;
-    this.#interrupter = host.releases.hasTimeLimit ? host.interrupter : undefined;
+    this.#interrupter = host.codeVersions.hasTimeLimit ? host.interrupter : undefined;
     this.#startMs = this.#nowMs();
   }
 
@@ -92,7 +92,7 @@ export class Speculation {
     first: SpeculatedEntry,
     next: (entry: UpcomingEntry | undefined) => SpeculatedEntry | undefined,
   ): void {
-    const { log, releases, view } = this.#host;
+    const { log, codeVersions, view } = this.#host;
     const work = (): void => {
       for (let record: SpeculatedEntry | undefined = first; record !== undefined; ) {
         const { entry, calls } = record;
@@ -120,7 +120,8 @@ export class Speculation {
     try {
       if (this.#interrupter === undefined) return inCleanScope(work);
       const recover = prepareRecovery(this.#interrupter);
-      if (!this.#interrupter.run(work, this.#limitFactor * releases.upgradeTimeoutMs)) recover();
+      if (!this.#interrupter.run(work, this.#limitFactor * codeVersions.upgradeTimeoutMs))
+        recover();
     } finally {
       endBatch();
     }
@@ -133,11 +134,11 @@ export class Speculation {
     if (this.#isOver) throw endOfSpeculation;
     // Give new steps at least as much time as it took to get here, or a long entry would crawl.
     this.#endMs = Math.min(this.#endMs, nowMs + Math.max(sliceMs, nowMs - this.#startMs));
-    const { releases } = this.#host;
+    const { codeVersions } = this.#host;
     const limitMs =
       step.event === upgradeEvent
-        ? releases.upgradeTimeoutMs
-        : releases.codeFor(this.store.machinesVersion).stepTimeoutMs;
+        ? codeVersions.upgradeTimeoutMs
+        : codeVersions.codeFor(this.store.machinesVersion).stepTimeoutMs;
     this.#lastStepStartMs = nowMs;
     this.running = { step, limitMs };
     // The speculation is over unless the step returns.

@@ -94,7 +94,7 @@ export class SpeculativeStore extends InstanceStore {
   }
 
   override remove({ address }: Instance): void {
-    this.reserveVersion();
+    this.reserveRevision();
     this.#replace(address, undefined);
   }
 

@@ -10,7 +10,7 @@ import { createMessage } from '../../model/state/outbox.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { replicate } from '../../replicate.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { chartsWith, emptyStore, put } from '../../testSupport/stores.fixture.js';
 import { shardOf } from './shardsOfRequest.js';
@@ -41,7 +41,7 @@ it('a group that gets its first charts with a shard adapts its own instances', (
   });
   const [from, to] = [source![attachSearch]().store, target![attachSearch]().store];
   from.semanticsLevel = to.semanticsLevel = newestSemantics;
-  from.charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({}))), true);
+  from.charts = StoredCharts.first(chartSetOf(versionCodeOf(createMachine({}))), true);
   expect([to.charts, to.upgradedFrom]).toEqual([undefined, 0]);
   importShards(to, source!.give({ first: 0, last: 0 }, undefined, 1_000).piece, 5);
   expect(to.upgradedFrom).toBe(1);

@@ -72,21 +72,21 @@ export function exportShards(
 ): ShardPiece {
   const { shards, from, bytesMax } = request;
   const {
-    version,
+    revision,
     lastNumber,
     machinesVersion,
-    semanticsLevel: rules,
+    semanticsLevel: level,
     upgradedFrom,
     tokenOffset,
     outbox,
   } = store;
   const counters = {
     shards: { first: shards.first, last: shards.last },
-    version,
+    version: revision,
     lastNumber,
     release: machinesVersion,
     // Each group switches to logged results by itself, once all its own servers can.
-    rules: Math.min(rules, capabilities.boundedSteps),
+    rules: Math.min(level, capabilities.boundedSteps),
     upgradedFrom,
     feeds: store.feeds?.settings,
   };
@@ -222,20 +222,20 @@ export function importShards(
     Feeds.configure(store, [...header.feeds, ...(store.feeds?.settings ?? [])], entry);
   store.feeds?.onMove();
   const { charts } = store;
-  const sourceVersions = new Map<string, number>();
+  const sourceRevisions = new Map<string, number>();
   for (const line of lines) {
     if (line.startsWith('{')) {
       restoreRecord(store, JSON.parse(line) as object);
       continue;
     }
     const instance = parseInstanceLine(line);
-    sourceVersions.set(instance.address, instance.version);
+    sourceRevisions.set(instance.address, instance.version);
     const layout = charts?.fieldFor(instance.address, source?.layoutOf(instance) ?? unknownLayout);
     const stored = store.change(renumberInstance({ ...instance, layout }, store.lastNumber));
     if (charts && (!charts.hasActiveLayout(stored) || stored.failure?.refusedBy !== undefined))
       store.upgradedFrom ||= store.machinesVersion;
   }
-  return { shards: header.shards, sourceVersions };
+  return { shards: header.shards, sourceRevisions };
 }
 
 /** Builds the tables of the packed receipts, whose lines end a chunk, before the decision. */
@@ -265,10 +265,13 @@ function decodeLines(chunk: Uint8Array): string[] {
 }
 
 /** Remembers the source's charts. They become active if their version is newer. */
-function adoptCharts(store: InstanceStore, { charts, release }: ChunkHeader): void {
+function adoptCharts(
+  store: InstanceStore,
+  { charts, release: machinesVersion }: ChunkHeader,
+): void {
   if (charts === undefined || !store.logsResults) return;
   const own = store.charts ?? StoredCharts.first(charts.active, store.instanceCount === 0);
-  const active = release > store.machinesVersion ? charts.active : own.packed.active;
+  const active = machinesVersion > store.machinesVersion ? charts.active : own.packed.active;
   if (store.charts === undefined && store.instanceCount > 0)
     store.upgradedFrom ||= store.machinesVersion;
   store.charts = own.with(active, [...charts.earlier, ...charts.active.charts]);
@@ -276,18 +279,18 @@ function adoptCharts(store: InstanceStore, { charts, release }: ChunkHeader): vo
 
 function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number): void {
   // Raise the version above that of both groups, so that watchers see the import as a change.
-  store.raiseCounters({ ...source, version: Math.max(store.version, source.version) + 1 });
+  store.raiseCounters({ ...source, version: Math.max(store.revision, source.version) + 1 });
   store.outbox.lastNumber = Math.max(store.outbox.lastNumber, source.lastMessage);
   store.tokenOffset = Math.max(store.tokenOffset, source.token - index);
   store.semanticsLevel = Math.max(store.semanticsLevel, source.rules);
   // The two groups use different machine versions only while an upgrade is rolling through the
   // groups. The newer version wins, and older instances are adapted as in any upgrade.
   const machinesVersion = Math.max(store.machinesVersion, source.release);
-  const ownRelease = store.instanceCount > 0 ? store.machinesVersion : 0;
+  const ownMachinesVersion = store.instanceCount > 0 ? store.machinesVersion : 0;
   const olderVersions = [
     store.upgradedFrom,
     source.upgradedFrom,
-    ownRelease,
+    ownMachinesVersion,
     source.release,
   ].filter((version) => version > 0 && version < machinesVersion);
   store.machinesVersion = machinesVersion;

@@ -6,7 +6,7 @@ import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { reply } from '../../step/messages/reply.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { pack, packJson } from './pack.js';
 
 /** Each value would take terabytes as JSON, or a gigabyte as a dense array. */
@@ -48,7 +48,7 @@ describe.each(Object.entries(hugeValues))('%s that is far too large', (_, value)
     const actors = { work: activity(async () => {}) };
     const machine = createMachine({ on: { go: { actions } } } as never, { actors } as never);
     const step = () =>
-      new DraftedInstance(releaseOf(machine)).deliver({ event: { type: 'go' }, call: 'plain' });
+      new DraftedInstance(versionCodeOf(machine)).deliver({ event: { type: 'go' }, call: 'plain' });
     expect(step).toThrow(limit);
   });
 
@@ -85,7 +85,7 @@ describe.each(Object.entries(hugeValues))('%s that is far too large', (_, value)
 });
 
 it('the type of an event has at most 1,024 characters', () => {
-  const instance = new DraftedInstance(releaseOf(createMachine({ on: { '*': {} } })));
+  const instance = new DraftedInstance(versionCodeOf(createMachine({ on: { '*': {} } })));
   expect(instance.send({ type: 'x'.repeat(1_024) }).handled).toBe(true);
   expect(() => instance.send({ type: 'x'.repeat(1_025) })).toThrow('the limit is 1024');
 });

@@ -4,7 +4,7 @@ import { createTestCluster } from '../../../../testing/cluster/createTestCluster
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
-import { encodeRelease } from '../semanticsVersions.js';
+import { encodeVersions } from '../semanticsVersions.js';
 import { pack } from './pack.js';
 import { withBufferPaths, withBuffers } from './tagPaths.js';
 
@@ -51,7 +51,7 @@ describe('a value keeps its class or is refused', () => {
 
   it('except in a log of feature level 4, which stores the base class', () => {
     const log = new InstancesLog(upload);
-    log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 4 }) });
+    log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: 4 }) });
     const command = { machine: 'm', key: 'k', event: pack({ type: 'put', value }, 'event') };
     expect(() => log.apply(command)).toThrow('$buffer is not a type tag');
     log.apply(withBufferPaths(command));

@@ -34,10 +34,10 @@ import { withBarePaths, withBareTags, withBufferPaths, withBuffers } from './tag
 import { applyPatch, createPatch } from './textPatch.js';
 
 /** Returns a value, and what the semantics `rules` make of it. */
-function drawValue(dice: Dice, rules: number, depth: number): [any, any] {
+function drawValue(dice: Dice, level: number, depth: number): [any, any] {
   if (depth === 0 || dice.oneIn(4)) {
     const bytes = Uint8Array.from(dice.list(0, 4, () => dice.between(0, 255)));
-    if (dice.oneIn(5)) return [Buffer.from(bytes), rules < 5 ? bytes : Buffer.from(bytes)];
+    if (dice.oneIn(5)) return [Buffer.from(bytes), level < 5 ? bytes : Buffer.from(bytes)];
     const leaf = dice.pick([
       null,
       undefined,
@@ -56,8 +56,8 @@ function drawValue(dice: Dice, rules: number, depth: number): [any, any] {
     return [leaf, leaf];
   }
   const names = dice.subset(0, 3, ['a', '0', '$map', '$buffer', '$bytes', '$object']);
-  const [parts, shape] = [names.map(() => drawValue(dice, rules, depth - 1)), dice.between(0, 4)];
-  const keepsBare = rules >= 7 && !(names.length === 1 && names[0]!.startsWith('$'));
+  const [parts, shape] = [names.map(() => drawValue(dice, level, depth - 1)), dice.between(0, 4)];
+  const keepsBare = level >= 7 && !(names.length === 1 && names[0]!.startsWith('$'));
   const build = (side: number): unknown => {
     const [items, pairs] = [
       parts.map((it) => it[side]),
@@ -73,22 +73,22 @@ function drawValue(dice: Dice, rules: number, depth: number): [any, any] {
 }
 
 function checkRoundTrip(dice: Dice): void {
-  const rules = dice.pick([4, 6, 7, 7]);
-  const [value, expected] = drawValue(dice, rules, 3);
+  const level = dice.pick([4, 6, 7, 7]);
+  const [value, expected] = drawValue(dice, level, 3);
   const packed = pack(
     Object.assign(dice.pick([{}, Object.create(null)]), { type: 'e', value }),
     'event',
   );
   const [json, copier] = [JSON.stringify(packed), copierOf(value, 'value', withErrors)];
   let command = copyJson(withBufferPaths(withBarePaths({ event: packed })));
-  if (rules >= 5) command = withBuffers(command);
-  if (rules < 7)
+  if (level >= 5) command = withBuffers(command);
+  if (level < 7)
     checkEqual('an event for other programs', unpack(command.event, 'event'), {
       type: 'e',
       value: expected,
     });
-  if (rules >= 7) command = withBareTags(command);
-  setEncoding(rules < 7 ? legacyEncodingOf(rules) : currentEncoding);
+  if (level >= 7) command = withBareTags(command);
+  setEncoding(level < 7 ? legacyEncodingOf(level) : currentEncoding);
   try {
     checkEqual(`the event ${json}`, unpack(command.event, 'event'), { type: 'e', value: expected });
     checkEqual('a copy', copier(), expected);

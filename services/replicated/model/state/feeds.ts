@@ -20,8 +20,8 @@ import { supports } from '../../../../actors/capabilities.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from './instance.js';
 import { bytesPerCharacter } from './instanceBytes.js';
+import { type IndexedStore, RevisionIndex } from './revisionIndex.js';
 import { shardCount, shardOfAddress } from './shardMapping.js';
-import { type IndexedStore, VersionIndex } from './versionIndex.js';
 
 /** The `keptBytes` of each feed, by the stored name of its machine. */
 export type FeedSettings = readonly (readonly [machine: string, keptBytes: number])[];
@@ -62,9 +62,9 @@ interface FeedStore extends IndexedStore {
   feeds: Feeds | undefined;
   readonly isSpeculative: boolean;
   readonly semanticsLevel: number;
-  readonly version: number;
+  readonly revision: number;
   readonly serves: (shard: number) => boolean;
-  reserveVersion(): number;
+  reserveRevision(): number;
 }
 
 /** How many ended epochs a shard remembers. */
@@ -100,7 +100,7 @@ class FeedShard {
 export class Feed {
   readonly machine: string;
   readonly shards: readonly FeedShard[] = Array.from({ length: shardCount }, () => new FeedShard());
-  readonly index: VersionIndex;
+  readonly index: RevisionIndex;
   keptBytes = 0;
   /** The current epoch, and its Raft term. */
   epoch = '';
@@ -111,14 +111,16 @@ export class Feed {
 
   constructor(machine: string, store: FeedStore) {
     this.machine = machine;
-    this.index = new VersionIndex(machine, store);
+    this.index = new RevisionIndex(machine, store);
   }
 
   /** Whether the shard's present state descends from the one at this epoch and version. */
-  descendsFrom(shard: number, epoch: string, version: number): boolean {
+  descendsFrom(shard: number, epoch: string, revision: number): boolean {
     const { leftAt, epochs } = this.shards[shard]!;
-    if (epoch === this.epoch && leftAt <= version) return version <= this.head;
-    return epochs.some(([id, first, last]) => id === epoch && first <= version && version <= last);
+    if (epoch === this.epoch && leftAt <= revision) return revision <= this.head;
+    return epochs.some(
+      ([id, first, last]) => id === epoch && first <= revision && revision <= last,
+    );
   }
 
   /** Returns the shard's epochs as they are once the current one has ended. */
@@ -126,15 +128,15 @@ export class Feed {
     return [...epochs.slice(1 - epochsMax), [this.epoch, leftAt, this.head]];
   }
 
-  advance(version: number, { index, term, stampMs }: FeedEntry): void {
+  advance(revision: number, { index, term, stampMs }: FeedEntry): void {
     if (term !== this.term) {
       if (this.epoch !== '')
         for (const shard of this.shards) shard.epochs = this.endedEpochsOf(shard);
-      const origin = [this.epoch, index, term, stampMs, version].join();
+      const origin = [this.epoch, index, term, stampMs, revision].join();
       this.epoch = formatDigest(digestOf(origin, this.machine));
       this.term = term;
     }
-    this.head = Math.max(this.head, version);
+    this.head = Math.max(this.head, revision);
   }
 
   add(shard: FeedShard, tombstone: Tombstone): void {
@@ -201,7 +203,7 @@ export class Feeds {
     feeds.entry = entry;
     for (const [machine, keptBytes] of new Map(settings)) {
       const feed = store.feeds?.byMachine.get(machine) ?? new Feed(machine, store);
-      if (feed.epoch === '') feed.advance(store.version, entry);
+      if (feed.epoch === '') feed.advance(store.revision, entry);
       const hasShrunk = keptBytes < feed.keptBytes;
       feed.keptBytes = keptBytes;
       if (hasShrunk) feeds.#trimAtLevel9(feed);
@@ -254,12 +256,14 @@ export class Feeds {
 
   /** Call it with the removal's version as that of the store. */
   onRemoval(instance: Instance, type: 'expired' | 'forgotten'): void {
-    const { address, release } = instance;
+    const { address, release: machinesVersion } = instance;
     if (this.#feedOf(address) === undefined) return;
     const { key } = parseAddress(address);
     this.#record(
       address,
-      type === 'expired' ? { type, key, text: instance.text, release } : { type, key },
+      type === 'expired'
+        ? { type, key, text: instance.text, release: machinesVersion }
+        : { type, key },
     );
   }
 
@@ -277,8 +281,8 @@ export class Feeds {
 
   /** Makes the arrival or departure of shards a change, which wakes the readers. */
   onMove(): void {
-    const version = this.#store.reserveVersion();
-    for (const feed of this.byMachine.values()) feed.advance(version, this.entry);
+    const revision = this.#store.reserveRevision();
+    for (const feed of this.byMachine.values()) feed.advance(revision, this.entry);
   }
 
   /** If the shards return without their records, as after the loss of a group, no cursor fits. */
@@ -323,11 +327,11 @@ export class Feeds {
 
   #record(address: string, removal: Removal): void {
     const feed = this.#feedOf(address)!;
-    const { version } = this.#store;
-    feed.advance(version, this.entry);
+    const { revision } = this.#store;
+    feed.advance(revision, this.entry);
     feed.add(feed.shards[shardOfAddress(address)]!, {
       ...removal,
-      version,
+      version: revision,
       atMs: this.entry.stampMs,
     });
     this.#trimAtLevel9(feed);

@@ -109,11 +109,14 @@ export class IdleInstances {
     this.#head = 0;
   }
 
-  #skipsQueue(before: Instance | undefined, { version, text, activities }: Instance): boolean {
+  #skipsQueue(
+    before: Instance | undefined,
+    { version: revision, text, activities }: Instance,
+  ): boolean {
     // An instance with an activity changes again soon.
     if (activities.length > 0) return false;
     if (this.#segments.liveBytes === 0 || text.length >= largeStateLengthMin) return false;
-    return before === undefined || version - before.version > recentCountMax;
+    return before === undefined || revision - before.version > recentCountMax;
   }
 
   #makeIdle(instance: Instance | undefined): void {

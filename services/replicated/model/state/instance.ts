@@ -393,15 +393,24 @@ export function textHashOf(instance: Instance): string {
 }
 
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
-  const { address, version, timers, activities, failure, pause, parent, release, layout } =
-    instance;
-  const isOriginal = release === 1 && layout === undefined;
+  const {
+    address,
+    version: revision,
+    timers,
+    activities,
+    failure,
+    pause,
+    parent,
+    release: machinesVersion,
+    layout,
+  } = instance;
+  const isOriginal = machinesVersion === 1 && layout === undefined;
   if (isOriginal && timers.length + activities.length === 0 && !failure && !pause && !parent) {
-    return `[${JSON.stringify(address)},${version}]`;
+    return `[${JSON.stringify(address)},${revision}]`;
   }
   // JSON omits the fields that are undefined.
   const metadata = {
-    release: release === 1 ? undefined : release,
+    release: machinesVersion === 1 ? undefined : machinesVersion,
     layout,
     timers: timers.length === 0 ? undefined : timers,
     activities: activities.length === 0 ? undefined : activities,
@@ -410,7 +419,7 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
     parent,
   };
   const metadataJson = `,${JSON.stringify(metadata)}`;
-  return `[${JSON.stringify(address)},${version}${metadataJson}]`;
+  return `[${JSON.stringify(address)},${revision}${metadataJson}]`;
 }
 
 /** Builds an instance's address. The machine name must not contain a slash. */

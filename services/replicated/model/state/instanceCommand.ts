@@ -126,7 +126,7 @@ export interface RequestOptions {
 
 export type EventOutcome = { readonly handled: boolean; readonly replyJson?: string } | Rejected;
 
-export interface SendResult extends ReleaseTag {
+export interface SendResult extends VersionTag {
   /** The log index of the command. For a duplicate, this is the index of the original command. */
   readonly index: number;
   /** The timestamp of the command's log entry, in ms. */
@@ -172,7 +172,7 @@ export function usedKeyRejection(address: string): Rejection {
 }
 
 /** Says which version of the machines produced the states in a response. */
-export interface ReleaseTag {
+export interface VersionTag {
   /** The version of the machines; absent means 1. */
   readonly release?: number;
   /** @internal Set if the group is about to migrate the instance; see `storeMigration`. */
@@ -238,14 +238,14 @@ export interface InstanceChange {
  * dropped those changes, or no version was given, the response holds the current state instead
  * (`compacted`). Passing `version` as the next `after` neither skips nor repeats a change.
  */
-export type InstanceChanges = ReleaseTag &
+export type InstanceChanges = VersionTag &
   (
     | { readonly version: number; readonly changes: readonly InstanceChange[] }
     | { readonly version: number; readonly compacted: true; readonly snapshot?: PackedState }
   );
 
 /** The state of an instance. A query returns undefined if the instance does not exist. */
-export interface InstanceView extends ReleaseTag {
+export interface InstanceView extends VersionTag {
   /** The number of this instance's last change, from a counter that all instances share. */
   readonly version: number;
   readonly snapshot: PackedState;

@@ -142,11 +142,15 @@ export class InstanceIndex {
   }
 
   #bucketOf(machine: string, label: string, instance: Instance): StateBucket {
-    const { release, layout } = instance;
+    const { release: machinesVersion, layout } = instance;
     const condition = conditionOf(instance);
     const labelBuckets = this.#buckets.get(machine)?.get(label);
     for (const bucket of labelBuckets ?? [])
-      if (bucket.release === release && bucket.layout === layout && bucket.condition === condition)
+      if (
+        bucket.release === machinesVersion &&
+        bucket.layout === layout &&
+        bucket.condition === condition
+      )
         return bucket;
     const byLabel = this.#buckets.get(machine) ?? new Map<string, StateBucket[]>();
     this.#buckets.set(machine, byLabel);
@@ -155,7 +159,7 @@ export class InstanceIndex {
     // Copy the label, because a slice would keep the whole state in memory.
     const bucket = {
       machine,
-      release,
+      release: machinesVersion,
       layout,
       condition,
       label: JSON.parse(JSON.stringify(label)) as string,

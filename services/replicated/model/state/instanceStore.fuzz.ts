@@ -173,9 +173,9 @@ function fill(
       return void model.set(address, undefined);
     }
     model.set(address, put(store, address, drawFields(dice, store, before)));
-    if (!store.isSpeculative) store.histories.append(address, `${store.version}\n`, 2);
+    if (!store.isSpeculative) store.histories.append(address, `${store.revision}\n`, 2);
     if (dice.oneIn(3))
-      store.receipts.add({ address, id: `${store.version}`, at: 0, index: 0, outcomes: [] });
+      store.receipts.add({ address, id: `${store.revision}`, at: 0, index: 0, outcomes: [] });
   };
   const speculate = (): void => {
     const [view, changed] = [new SpeculativeStore(store), new Map(model)];
@@ -256,7 +256,7 @@ function checkArrival(dice: Dice, source: InstanceStore): void {
   );
   check(
     index + target.tokenOffset >= sourceIndex + source.tokenOffset &&
-      target.version > source.version,
+      target.revision > source.revision,
     'a token or a version falls',
   );
   check(
@@ -290,7 +290,7 @@ export function playTables(dice: Dice): void {
 
 /** Returns three groups on one store. For a few responses, the groups disagree on their shards. */
 function connectionTo(dice: Dice, store: InstanceStore, fault: string): any {
-  const views = new InstanceViews({ releases: { newest: {} } as never });
+  const views = new InstanceViews({ codeVersions: { newest: {} } as never });
   views.install(store);
   const clock = new ManualClock();
   clock.schedule = (ms, run) => {
@@ -315,7 +315,7 @@ function connectionTo(dice: Dice, store: InstanceStore, fault: string): any {
 
 /** A client sorts the pages of its groups, which would hide a wrong order within a short one. */
 function checkIndexOrder(store: InstanceStore, rows: readonly any[]): void {
-  const views = new InstanceViews({ releases: { newest: {} } as never });
+  const views = new InstanceViews({ codeVersions: { newest: {} } as never });
   views.install(store);
   store.setServed(() => true);
   const query = { scan: 'list', machine: 'm', context: { kind: 1 }, limit: 100 } as const;

@@ -96,7 +96,7 @@ it('the indexes and sums of a store depend only on its current instances', () =>
   let number = 0;
   for (let round = 0; round < 60; round++) {
     const address = `m/${dice.between(0, 4)}`;
-    const [before, { version }] = [model.get(address), store];
+    const [before, { revision: version }] = [model.get(address), store];
     if (before && dice.oneIn(3)) {
       store.remove(before);
       model.delete(address);
@@ -121,7 +121,7 @@ it('the indexes and sums of a store depend only on its current instances', () =>
         }),
       );
     }
-    expect([store.version, onChange.mock.calls[round]]).toEqual([version + 1, [address]]);
+    expect([store.revision, onChange.mock.calls[round]]).toEqual([version + 1, [address]]);
     if (round % 3 > 0) continue;
     const [rebuilt, all] = [emptyStore(), [...model.values()]];
     rebuilt.indexFields(fields);
@@ -278,7 +278,7 @@ it('a table has readers only while a snapshot reads it', () => {
 });
 
 it('actor systems begin with rules 4', () => {
-  expect([3, 4].map((rules) => emptyStore(rules).hasActorSystems)).toEqual([false, true]);
+  expect([3, 4].map((level) => emptyStore(level).hasActorSystems)).toEqual([false, true]);
 });
 
 it('removing an instance twice leaves the count and the digest of the others', () => {

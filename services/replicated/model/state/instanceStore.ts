@@ -368,7 +368,7 @@ export class InstanceStore {
   workMax: number = limits.workPerEntryMax;
   /** A hash of the set of shards that this group serves. */
   servedHash: number;
-  #version: number;
+  #revision: number;
   #lastNumber: number;
 
   /** With `base`, the activities, receipts and messages start as a view of those of `base`. */
@@ -380,14 +380,14 @@ export class InstanceStore {
     this.#unservedShards = base === undefined ? new Set() : base.#unservedShards;
     this.inboxBytes = base === undefined ? 0 : base.inboxBytes;
     this.servedHash = base?.servedHash ?? 0;
-    const { version, lastNumber, release, rules } = counters;
+    const { version: revision, lastNumber, release: machinesVersion, rules: level } = counters;
     this.upgradedFrom = counters.upgradedFrom ?? 0;
     this.tokenOffset = counters.tokenOffset ?? 0;
     this.outbox.lastNumber = counters.lastMessage ?? 0;
-    this.#version = version;
+    this.#revision = revision;
     this.#lastNumber = lastNumber;
-    this.machinesVersion = release;
-    this.semanticsLevel = rules;
+    this.machinesVersion = machinesVersion;
+    this.semanticsLevel = level;
     this.charts = counters.charts;
     this.droppedMessages = counters.droppedMessages;
     this.lastRestore = counters.lastRestore;
@@ -472,8 +472,11 @@ export class InstanceStore {
     }
   }
 
-  raiseCounters({ version, lastNumber }: Pick<StoreCounters, 'version' | 'lastNumber'>): void {
-    this.#version = Math.max(this.#version, version);
+  raiseCounters({
+    version: revision,
+    lastNumber,
+  }: Pick<StoreCounters, 'version' | 'lastNumber'>): void {
+    this.#revision = Math.max(this.#revision, revision);
     this.#lastNumber = Math.max(this.#lastNumber, lastNumber);
   }
 
@@ -519,8 +522,8 @@ export class InstanceStore {
     return this.#timerQueue.length;
   }
 
-  get version(): number {
-    return this.#version;
+  get revision(): number {
+    return this.#revision;
   }
 
   get lastNumber(): number {
@@ -558,13 +561,23 @@ export class InstanceStore {
    * Stores a new state of an instance. `version` is given if it was reserved earlier. `known` is an
    * instance that was made of the same draft before.
    */
-  change(next: NextInstance, version = this.reserveVersion(), known?: Instance): Instance {
-    const { address, text, timers, activities, failure, reason, pause, release, layout } = next;
+  change(next: NextInstance, revision = this.reserveRevision(), known?: Instance): Instance {
+    const {
+      address,
+      text,
+      timers,
+      activities,
+      failure,
+      reason,
+      pause,
+      release: machinesVersion,
+      layout,
+    } = next;
     this.work += workOf(next);
     this.#lastNumber = next.lastNumber;
     const fields = {
       address,
-      version,
+      version: revision,
       text,
       timers,
       activities,
@@ -572,12 +585,12 @@ export class InstanceStore {
       reason,
       pause,
       parent: next.parent,
-      release,
+      release: machinesVersion,
       layout,
     };
     const isKnown =
-      known?.version === version &&
-      known.release === release &&
+      known?.version === revision &&
+      known.release === machinesVersion &&
       known.pause === pause &&
       known.parent === next.parent;
     const instance = isKnown ? known : createInstance(fields);
@@ -585,8 +598,8 @@ export class InstanceStore {
     return instance;
   }
 
-  reserveVersion(): number {
-    return ++this.#version;
+  reserveRevision(): number {
+    return ++this.#revision;
   }
 
   put(instance: Instance): void {
@@ -606,7 +619,7 @@ export class InstanceStore {
   }
 
   remove(instance: Instance): void {
-    this.#version++;
+    this.#revision++;
     this.#timerQueue.change(instance, undefined);
     this.activities.change(instance, undefined);
     this.index.change(instance, undefined);
@@ -625,7 +638,7 @@ export class InstanceStore {
 
   get counters(): StoreCounters {
     return {
-      version: this.#version,
+      version: this.#revision,
       lastNumber: this.#lastNumber,
       release: this.machinesVersion,
       rules: this.semanticsLevel,

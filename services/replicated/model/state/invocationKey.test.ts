@@ -10,7 +10,7 @@ import { migrateState, versionedStateOf } from '../../step/machineVersions.js';
 import { instance } from '../../step/messages/instanceLogic.js';
 import type { MessageEvent } from '../../step/messages/sendToInstance.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';
 import type { InstanceStore } from './instanceStore.js';
 import { rankAt, rankedKeyOf, rankOf } from './invocationKey.js';
@@ -86,7 +86,7 @@ describe('an instance that counts its invocations', () => {
     actions: spawnChild(src, { input: ({ event }: any) => event.cents }),
   });
   const on = { pay: spawning('pay'), mail: spawning('mail'), child: spawning('child') };
-  const release = releaseOf(
+  const versionCode = versionCodeOf(
     createMachine(
       { initial: 'a', states: { a: { on: { ...on, end: 'b' } }, b: { type: 'final' } } },
       { actors },
@@ -95,7 +95,7 @@ describe('an instance that counts its invocations', () => {
 
   /** Returns a later instance with the same stored state, and other seeds and numbers. */
   function restored({ stored }: DraftedInstance): DraftedInstance {
-    const copy = new DraftedInstance(release);
+    const copy = new DraftedInstance(versionCode);
     copy.send({ type: 'mail' });
     return Object.assign(copy, { stored, nowMs: 99_000 });
   }
@@ -107,7 +107,7 @@ describe('an instance that counts its invocations', () => {
     parent.send({ type: 'child', cents }).emitted[0] as MessageEvent;
 
   it('repeats its keys after a restore, in whichever order it invokes different sources', () => {
-    const original = new DraftedInstance(release);
+    const original = new DraftedInstance(versionCode);
     const copy = restored(original);
     const [first, second, mail] = ['pay', 'pay', 'mail'].map((type) => keyOf(original, type));
     expect(['mail', 'pay', 'pay'].map((type) => keyOf(copy, type))).toEqual([mail, first, second]);
@@ -115,19 +115,19 @@ describe('an instance that counts its invocations', () => {
   });
 
   it('has another key for another input', () => {
-    const original = new DraftedInstance(release);
+    const original = new DraftedInstance(versionCode);
     expect(keyOf(restored(original), 'pay', 2)).not.toBe(keyOf(original, 'pay', 1));
   });
 
   it('shares no key with an earlier instance of its address, even in the same millisecond', () => {
-    const reused = new DraftedInstance(release);
+    const reused = new DraftedInstance(versionCode);
     const earlier = keyOf(reused, 'pay');
-    reused.store(beginDraft(release, 'm/k', undefined, reused.options()));
+    reused.store(beginDraft(versionCode, 'm/k', undefined, reused.options()));
     expect(keyOf(reused, 'pay')).not.toBe(earlier);
   });
 
   it('repeats the key and the link of a child, unless its input or its count differs', () => {
-    const original = new DraftedInstance(release);
+    const original = new DraftedInstance(versionCode);
     const [same, other] = [restored(original), restored(original)];
     const first = startOf(original);
     expect(startOf(same)).toEqual(first);
@@ -136,16 +136,16 @@ describe('an instance that counts its invocations', () => {
   });
 
   it('keeps its counts in a migration, and drops them at its end', () => {
-    const order = new DraftedInstance(release);
+    const order = new DraftedInstance(versionCode);
     const { invocations } = order.send({ type: 'pay' }).state;
-    const next = { ...release, version: 2, migrate: (old: any) => old };
+    const next = { ...versionCode, version: 2, migrate: (old: any) => old };
     const migrated = migrateState(next, versionedStateOf(order.stored), { at: 0, seed: 0 });
     expect(migrated.invocations).toEqual([invocations![0], ['pay', 1]]);
     expect(order.send({ type: 'end' }).state).not.toHaveProperty('invocations');
   });
 
   it('begins to count at feature level 10, and keeps the keys of its earlier activities', () => {
-    const order = new DraftedInstance(release, 9);
+    const order = new DraftedInstance(versionCode, 9);
     const earlier = keyOf(order, 'pay');
     expect(earlier).toBe(rankedKeyOf('m/k', 1, order.nowMs));
     expect(order.draft.state).not.toHaveProperty('invocations');
@@ -158,7 +158,7 @@ describe('an instance that counts its invocations', () => {
   it('stores an origin only if its machine or a child machine has something to invoke', () => {
     const hasOrigin = (child: AnyStateMachine): boolean => {
       const parent = createMachine({}, { actors: { child } });
-      return 'invocations' in new DraftedInstance(releaseOf(parent)).draft.state;
+      return 'invocations' in new DraftedInstance(versionCodeOf(parent)).draft.state;
     };
     expect([createMachine({}), createMachine({}, { actors })].map(hasOrigin)).toEqual([
       false,

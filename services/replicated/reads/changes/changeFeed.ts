@@ -9,7 +9,7 @@ import type { Instance } from '../../model/state/instance.js';
 import type {
   InstanceChanges,
   InstanceQuery,
-  ReleaseTag,
+  VersionTag,
 } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
@@ -30,8 +30,8 @@ export class Watchers extends VersionedWatches<string, () => InstanceUpdate> {
   }
 
   /** Publishes every watched instance after a snapshot has replaced the state at `version`. */
-  notifyAll(version: number, updateOf: (address: string) => InstanceUpdate): void {
-    this.recent.reset(version);
+  notifyAll(revision: number, updateOf: (address: string) => InstanceUpdate): void {
+    this.recent.reset(revision);
     for (const address of this.topics()) {
       const update: InstanceUpdate = { ...updateOf(address), isCompacted: true };
       this.publish(address, update.version, () => update);
@@ -39,16 +39,16 @@ export class Watchers extends VersionedWatches<string, () => InstanceUpdate> {
   }
 }
 
-function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate {
+function updateOf({ version: revision, text, emitted, rejected }: Change): InstanceUpdate {
   const state = text === undefined ? undefined : parseState(text);
-  return { version, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
+  return { version: revision, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
 }
 
 export interface ChangeSource {
   readonly watchers: Watchers;
   readonly store: InstanceStore;
   /** The tag that is added to responses. It says which version of the machines the log uses. */
-  readonly releaseTag: ReleaseTag;
+  readonly versionTag: VersionTag;
   updateOf(address: string): InstanceUpdate;
   shownAsStored(address: string): Instance | undefined;
 }
@@ -80,11 +80,11 @@ export class ChangeFeed {
   readEnd(address: string, after: number | undefined): InstanceChanges {
     const response = this.#readWithoutBuffer(address, after);
     if (response !== undefined) return response;
-    const { watchers, store, releaseTag } = this.#source;
+    const { watchers, store, versionTag } = this.#source;
     const end = watchers.recent.endAfter(address, after!);
-    if (end !== undefined) return { version: end.version, changes: [end], ...releaseTag };
+    if (end !== undefined) return { version: end.version, changes: [end], ...versionTag };
     return this.#isActive(address)
-      ? { version: store.version, changes: [] }
+      ? { version: store.revision, changes: [] }
       : this.#currentState(address);
   }
 
@@ -102,8 +102,8 @@ export class ChangeFeed {
     }
     // The instance is known to be unchanged up to `current.version`. That stays true even if the
     // buffer drops older changes during the wait.
-    return this.#source.watchers.wait(address, current.version, (_, version) =>
-      done(this.#responseForChange(address, version, base)),
+    return this.#source.watchers.wait(address, current.version, (_, revision) =>
+      done(this.#responseForChange(address, revision, base)),
     );
   }
 
@@ -118,10 +118,10 @@ export class ChangeFeed {
       done(current);
       return () => {};
     }
-    const cancel = this.#source.watchers.follow(address, current.version, (_, version) => {
+    const cancel = this.#source.watchers.follow(address, current.version, (_, revision) => {
       if (this.#isActive(address)) return;
       cancel();
-      done(this.#responseForChange(address, version));
+      done(this.#responseForChange(address, revision));
     });
     return cancel;
   }
@@ -132,17 +132,17 @@ export class ChangeFeed {
     after: number | undefined,
     base?: string,
   ): InstanceChanges | undefined {
-    const { version, isPlaceholder, lastRestore } = this.#source.store;
+    const { revision, isPlaceholder, lastRestore } = this.#source.store;
     if (isPlaceholder) return { version: after ?? 0, changes: [] };
     // A version from before a restore may belong to a state that the backup lacks.
     if (after === undefined || after < (lastRestore?.version ?? 0))
       return this.#currentState(address, base);
     // The watcher's version may be ahead of ours, if it came from a server that has applied more
     // entries.
-    if (after >= version) return { version: after, changes: [] };
-    const lastChangeVersion = this.#source.store.get(address)?.version;
-    if (lastChangeVersion !== undefined && lastChangeVersion <= after)
-      return { version, changes: [] };
+    if (after >= revision) return { version: after, changes: [] };
+    const lastChangeRevision = this.#source.store.get(address)?.version;
+    if (lastChangeRevision !== undefined && lastChangeRevision <= after)
+      return { version: revision, changes: [] };
     return undefined;
   }
 
@@ -160,41 +160,41 @@ export class ChangeFeed {
     return instance !== undefined && statusAndValueOf(instance).status === 'active';
   }
 
-  #responseForChange(address: string, version: number, base?: string): InstanceChanges {
-    if (this.#latest?.version !== version || this.#latest.address !== address) {
-      this.#latest = { address, version };
+  #responseForChange(address: string, revision: number, base?: string): InstanceChanges {
+    if (this.#latest?.version !== revision || this.#latest.address !== address) {
+      this.#latest = { address, version: revision };
       this.#responseByBase.clear();
     }
     const response =
-      this.#responseByBase.get(base) ?? this.#changesAfter(address, version - 1, base);
+      this.#responseByBase.get(base) ?? this.#changesAfter(address, revision - 1, base);
     this.#responseByBase.set(base, response);
     return response;
   }
 
   #changesAfter(address: string, after: number, base?: string): InstanceChanges {
-    const { watchers, store, releaseTag } = this.#source;
+    const { watchers, store, versionTag } = this.#source;
     const recent = watchers.recent.changesAfter(address, after, base);
     if (recent === undefined) return this.#currentState(address, base);
     const { changes, isTruncated } = recent;
     // All buffered changes come from the current machine version: an upgrade clears the buffer.
-    const version = isTruncated ? changes.at(-1)!.version : store.version;
-    return { version, changes, ...releaseTag };
+    const revision = isTruncated ? changes.at(-1)!.version : store.revision;
+    return { version: revision, changes, ...versionTag };
   }
 
   #currentState(address: string, base?: string): InstanceChanges {
-    const { version } = this.#source.store;
+    const { revision } = this.#source.store;
     const instance = base === undefined ? undefined : this.#source.shownAsStored(address);
     const delta = instance && deltaOf(undefined, instance);
     if (instance !== undefined && delta !== undefined) {
       const whole = { patch: [instance.text], hash: delta.hash };
-      return { version, compacted: true, ...whole, ...this.#source.releaseTag };
+      return { version: revision, compacted: true, ...whole, ...this.#source.versionTag };
     }
-    const { state, release, awaitsMigration } = this.#source.updateOf(address);
+    const { state, release: machinesVersion, awaitsMigration } = this.#source.updateOf(address);
     const snapshot = state === undefined ? {} : { snapshot: state };
     const tag = {
-      ...(release !== undefined && { release }),
+      ...(machinesVersion !== undefined && { release: machinesVersion }),
       ...(awaitsMigration && { awaitsMigration }),
     };
-    return { version, compacted: true, ...snapshot, ...tag };
+    return { version: revision, compacted: true, ...snapshot, ...tag };
   }
 }

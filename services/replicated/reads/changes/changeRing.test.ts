@@ -141,7 +141,7 @@ it('an arrival is dropped with the first change after it, and its watchers see t
   ring.addArrival({
     shards: { first: 0, last: 2 ** 14 },
     version: 2,
-    sourceVersions: new Map([['order/1', 1]]),
+    sourceRevisions: new Map([['order/1', 1]]),
   });
   ring.add(change(3));
   expect(versions(ring, 1)).toEqual([3]);
@@ -151,7 +151,11 @@ it('an arrival is dropped with the first change after it, and its watchers see t
 
 it('an arrival concerns only earlier watchers of its shards, until a reset', () => {
   const [ring, shard] = [new ChangeRing(), shardOfAddress('order/1')];
-  ring.addArrival({ shards: { first: shard, last: shard }, version: 2, sourceVersions: new Map() });
+  ring.addArrival({
+    shards: { first: shard, last: shard },
+    version: 2,
+    sourceRevisions: new Map(),
+  });
   expect([versions(ring, 1), versions(ring, 2), versions(ring, 1, 'order/2')]).toEqual([
     undefined,
     [],
@@ -164,7 +168,7 @@ it('an arrival concerns only earlier watchers of its shards, until a reset', () 
 it('an arrival outlasts a change of its own version', () => {
   onTestFinished(overrideLimits({ changesMax: 1 }));
   const ring = ringOf(change(2));
-  ring.addArrival({ shards: { first: 0, last: 0 }, version: 2, sourceVersions: new Map() });
+  ring.addArrival({ shards: { first: 0, last: 0 }, version: 2, sourceRevisions: new Map() });
   ring.add(change(3));
   expect(ring.hasArrivalAfter(1)).toBe(true);
 });

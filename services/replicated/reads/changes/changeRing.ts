@@ -58,7 +58,7 @@ export interface ShardArrival {
   /** This group's version (change counter) just after the instances arrived. */
   readonly version: number;
   /** The version of each instance's last change in the source group. */
-  readonly sourceVersions: ReadonlyMap<string, number>;
+  readonly sourceRevisions: ReadonlyMap<string, number>;
 }
 
 export class ChangeRing {
@@ -73,24 +73,24 @@ export class ChangeRing {
   #totalLength = 0;
   /** The number and the length of the oldest changes, which have been trimmed. */
   #trimmed = { count: 0, length: 0 };
-  #retainedAfterVersion = 0;
+  #retainedAfterRevision = 0;
 
   /** Returns the number of retained changes, and their total length in characters. */
   get size(): { readonly changes: number; readonly length: number } {
     return { changes: this.#changes.length - this.#oldestIndex, length: this.#totalLength };
   }
 
-  reset(version: number): void {
+  reset(revision: number): void {
     this.#changes = [];
     this.#arrivals = [];
     this.#oldestIndex = 0;
     this.#totalLength = 0;
     this.#trimmed = { count: 0, length: 0 };
-    this.#retainedAfterVersion = version;
+    this.#retainedAfterRevision = revision;
   }
 
-  hasArrivalAfter(version: number): boolean {
-    return (this.#arrivals.at(-1)?.version ?? 0) > version;
+  hasArrivalAfter(revision: number): boolean {
+    return (this.#arrivals.at(-1)?.version ?? 0) > revision;
   }
 
   addArrival(arrival: ShardArrival): void {
@@ -98,15 +98,15 @@ export class ChangeRing {
   }
 
   /** Appends a change. Versions must increase. */
-  add({ address, version, previous, text, emitted, rejected, delta }: Change): void {
+  add({ address, version: revision, previous, text, emitted, rejected, delta }: Change): void {
     const hasEvents = emitted.length > 0 || rejected !== undefined;
     const eventsJson = hasEvents ? serializeEvents(emitted, rejected) : undefined;
     const stateLength = (text?.length ?? 0) + (delta?.patchJson?.length ?? 0);
     const length = address.length + stateLength + (eventsJson?.length ?? 0);
-    if (length > limits.changeLengthMax) return this.reset(version);
+    if (length > limits.changeLengthMax) return this.reset(revision);
     this.#changes.push({
       address,
-      version,
+      version: revision,
       previous,
       text: text && storedFormOf(text),
       delta,
@@ -128,18 +128,18 @@ export class ChangeRing {
    * undefined if some of those changes may have been dropped. With `base`, it returns patches.
    */
   changesAfter(address: string, after: number, base?: string): ChangeBatch | undefined {
-    const version = this.#resumeVersion(address, after);
-    if (version === undefined) return undefined;
-    let isComplete = version >= this.#retainedAfterVersion;
+    const revision = this.#resumeRevision(address, after);
+    if (revision === undefined) return undefined;
+    let isComplete = revision >= this.#retainedAfterRevision;
     const changes: InstanceChange[] = [];
     let [length, patchedLength, heldHash] = [0, 0, base];
-    const first = partitionPoint(this.#changes, (it) => it.version <= version, this.#oldestIndex);
+    const first = partitionPoint(this.#changes, (it) => it.version <= revision, this.#oldestIndex);
     for (let index = first; index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
-      invariant(stored.version > version, 'ChangesInLogOrder');
+      invariant(stored.version > revision, 'ChangesInLogOrder');
       // The watcher has missed nothing if it has seen the version that preceded this change.
-      isComplete ||= stored.previous !== undefined && stored.previous <= version;
+      isComplete ||= stored.previous !== undefined && stored.previous <= revision;
       if (!isComplete) return undefined;
       if (length > limits.responseLengthMax || patchedLength > limits.patchedResponseLengthMax)
         return { changes, isTruncated: true };
@@ -161,8 +161,8 @@ export class ChangeRing {
   /** Returns the first retained change after a version that leaves an instance not active. */
   endAfter(address: string, after: number): InstanceChange | undefined {
     // The changes from an earlier stay of the instance in this group may be older than `after`.
-    const version = this.#arrivalsAfter(address, after).at(-1)?.version ?? after;
-    const start = partitionPoint(this.#changes, (it) => it.version <= version, this.#oldestIndex);
+    const revision = this.#arrivalsAfter(address, after).at(-1)?.version ?? after;
+    const start = partitionPoint(this.#changes, (it) => it.version <= revision, this.#oldestIndex);
     for (let index = start; index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address === address && isEnd(stored))
@@ -175,7 +175,8 @@ export class ChangeRing {
     if (this.#arrivals.length === 0) return this.#arrivals;
     const shard = shardOfAddress(address);
     return this.#arrivals.filter(
-      ({ shards, version }) => version > after && shards.first <= shard && shard <= shards.last,
+      ({ shards, version: revision }) =>
+        revision > after && shards.first <= shard && shard <= shards.last,
     );
   }
 
@@ -183,11 +184,11 @@ export class ChangeRing {
    * Translates the watcher's version `after`, which may come from another group, into a version of
    * this buffer. Returns undefined if the watcher may have missed changes in another group.
    */
-  #resumeVersion(address: string, after: number): number | undefined {
+  #resumeRevision(address: string, after: number): number | undefined {
     const missedArrivals = this.#arrivalsAfter(address, after);
     if (missedArrivals.length === 0) return after;
-    const arrival = missedArrivals.findLast(({ sourceVersions }) => sourceVersions.has(address));
-    const isCurrent = arrival !== undefined && arrival.sourceVersions.get(address)! <= after;
+    const arrival = missedArrivals.findLast(({ sourceRevisions }) => sourceRevisions.has(address));
+    const isCurrent = arrival !== undefined && arrival.sourceRevisions.get(address)! <= after;
     return isCurrent ? arrival.version : undefined;
   }
 
@@ -201,9 +202,9 @@ export class ChangeRing {
   }
 
   #dropOldest(): void {
-    const { version, length } = this.#changes[this.#oldestIndex]!;
-    this.#retainedAfterVersion = version;
-    while (this.#arrivals.length > 0 && this.#arrivals[0]!.version < version)
+    const { version: revision, length } = this.#changes[this.#oldestIndex]!;
+    this.#retainedAfterRevision = revision;
+    while (this.#arrivals.length > 0 && this.#arrivals[0]!.version < revision)
       this.#arrivals.shift();
     this.#totalLength -= length;
     if (this.#trimmed.count > 0) {
@@ -243,8 +244,10 @@ function wholeChangeOf(
   return Object.assign(eventsOf(stored), state);
 }
 
-function eventsOf({ version, eventsJson }: StoredChange): InstanceChange {
-  return eventsJson === undefined ? { version } : { version, ...JSON.parse(eventsJson) };
+function eventsOf({ version: revision, eventsJson }: StoredChange): InstanceChange {
+  return eventsJson === undefined
+    ? { version: revision }
+    : { version: revision, ...JSON.parse(eventsJson) };
 }
 
 function serializeEvents(emitted: readonly EventObject[], rejected: Change['rejected']): string {

@@ -1,12 +1,12 @@
 /** The interface through which code in the same process observes a server's instances. */
 import type { EventObject } from 'xstate';
 import type { PackedState } from '../../model/packing/packedState.js';
-import type { ReleaseTag } from '../../model/state/instanceCommand.js';
+import type { VersionTag } from '../../model/state/instanceCommand.js';
 
 /** Cancels a subscription. Idempotent. */
 export type Unsubscribe = () => void;
 
-export interface InstanceUpdate extends ReleaseTag {
+export interface InstanceUpdate extends VersionTag {
   /** The sequence number of this change, from a counter that all instances share. */
   readonly version: number;
   /** The state of the instance, or undefined if the instance does not exist. */

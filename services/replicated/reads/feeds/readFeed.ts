@@ -25,7 +25,7 @@ import { type PackedState, parseState } from '../../model/packing/packedState.js
 import { Rejection } from '../../model/rejection.js';
 import type { Feed, Tombstone } from '../../model/state/feeds.js';
 import { conditionOf, parseAddress } from '../../model/state/instance.js';
-import type { IndexEntry } from '../../model/state/versionIndex.js';
+import type { IndexEntry } from '../../model/state/revisionIndex.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { allShards, listLimitMax } from '../listing/scanInstances.js';
 import { formatCursor, type Position, parseCursor } from './feedCursor.js';
@@ -124,8 +124,8 @@ export class FeedReads {
   }
 
   #assertFeedIsComing(machine: string): void {
-    const { releases } = this.#views;
-    if (!releases.newest.feeds?.some(([name]) => name === machine)) {
+    const { codeVersions } = this.#views;
+    if (!codeVersions.newest.feeds?.some(([name]) => name === machine)) {
       const remedy = 'add it to the option `feeds` of `replicate` on all servers';
       throw new Rejection('invalid', `${machine} has no feed of changes; ${remedy}`);
     }
@@ -134,9 +134,16 @@ export class FeedReads {
   #changeOf(feed: Feed, entry: IndexEntry): WireChange | undefined {
     const instance = feed.index.instanceOf(entry);
     if (instance === undefined) return undefined;
-    const { address, version, release } = instance;
+    const { address, version: revision, release: machinesVersion } = instance;
     const [{ key }, state] = [parseAddress(address), this.#views.storedStateOf(instance)];
-    return { type: 'changed', key, version, state, release, condition: conditionOf(instance) };
+    return {
+      type: 'changed',
+      key,
+      version: revision,
+      state,
+      release: machinesVersion,
+      condition: conditionOf(instance),
+    };
   }
 }
 
@@ -240,8 +247,8 @@ interface Run {
   next: number;
 }
 
-function runAfter(items: readonly Item[], version: number): Run {
-  return { items, next: partitionPoint(items, (it) => it.version <= version) };
+function runAfter(items: readonly Item[], revision: number): Run {
+  return { items, next: partitionPoint(items, (it) => it.version <= revision) };
 }
 
 const hasEnded = ({ items, next }: Run): boolean => next === items.length;

@@ -17,13 +17,13 @@ import { scanInstances, summarize } from './scanInstances.js';
  * cannot cover all instances.
  */
 export function describeMachines(source: InstanceViews): MachineOverview[] {
-  const release = source.release();
+  const versionCode = source.versionCode();
   const { counts, next } = scanInstances(source, { scan: 'count' });
-  return [...release.machines].map(([name, hosted]) => {
+  return [...versionCode.machines].map(([name, hosted]) => {
     const { total, byState, byStatus } = summarize(counts.filter((it) => it.machine === name));
     const chart = outlineOf(hosted.chart.original.root);
     return {
-      name: publicNameOf(release, name),
+      name: publicNameOf(versionCode, name),
       chart,
       total,
       byState,

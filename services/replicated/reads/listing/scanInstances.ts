@@ -11,7 +11,7 @@ import type {
 import type { PackedState } from '../../model/packing/packedState.js';
 import { contextOf, fieldProblemOf, matchesContext } from '../../model/state/fieldIndex.js';
 import { conditionOf, type Instance, parseAddress } from '../../model/state/instance.js';
-import type { ReleaseTag } from '../../model/state/instanceCommand.js';
+import type { VersionTag } from '../../model/state/instanceCommand.js';
 import { labelOf, labelOfInstance, type StateBucket } from '../../model/state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../../model/state/shardMapping.js';
 import { addressAt } from '../../model/state/sortKeys.js';
@@ -46,13 +46,13 @@ export interface StateCount {
   readonly count: number;
 }
 
-interface ScannedInstance extends ReleaseTag {
+interface ScannedInstance extends VersionTag {
   readonly address: string;
   readonly snapshot?: PackedState;
   readonly summary?: InstanceSummary;
 }
 
-export interface ScanResult extends ReleaseTag {
+export interface ScanResult extends VersionTag {
   /** The shards that were scanned. They are the requested shards that this group serves. */
   readonly shards: readonly number[];
   readonly instances: readonly ScannedInstance[];
@@ -88,7 +88,7 @@ type Summary = Pick<StateCount, 'status' | 'value'>;
 export const allShards: readonly number[] = Array.from({ length: shardCount }, (_, shard) => shard);
 
 export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResult {
-  const { store, releaseTag } = source;
+  const { store, versionTag } = source;
   const { machine, prefix = '', after, context, sort, ranges = [] } = query;
   const shards = (query.shards ?? allShards).filter(store.serves);
   const scan = new Scan(source, query, new Set(shards));
@@ -103,7 +103,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     shards,
     instances: scan.instances,
     counts: [],
-    ...releaseTag,
+    ...versionTag,
     ...(isMigrating && { isMigrating }),
     ...(context && { hasContextFilter: true as const }),
     ...(isExtended(query) && { isExtended: true as const }),
@@ -284,7 +284,7 @@ class Scan {
       }
       if (source.needsMigration(instance.release) && !isStored) {
         const snapshot = source.stateOf(instance, true);
-        this.instances.push({ address, snapshot, ...source.releaseTag });
+        this.instances.push({ address, snapshot, ...source.versionTag });
         workSpent += source.nowMs() > endMs ? scanLimits.workPerScanMax : migrationCost;
       } else {
         const snapshot = source.storedStateOf(instance);

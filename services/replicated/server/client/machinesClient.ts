@@ -86,14 +86,14 @@ export async function machinesClient(
   const storedNames = new Map<string, string>();
   const known = new Map<string, { readonly hosted: { readonly name: string } }>();
   const withoutCode = version === undefined ? ('unversioned' as const) : ('versioned' as const);
-  const release = { version: 1, migrate: undefined, traps: false, storedNames, withoutCode };
+  const versionCode = { version: 1, migrate: undefined, traps: false, storedNames, withoutCode };
   const charts = new Map<string, ChartOutline>();
   const chartsOf = (machine: string | undefined): readonly ChartOutline[] =>
     [...charts].flatMap(([name, chart]) => ((machine ?? name) === name ? chart : []));
-  const access = new MachineAccess(release, known, chartsOf);
+  const access = new MachineAccess(versionCode, known, chartsOf);
   const readNames = async (options?: CallOptions): Promise<void> => {
     const catalog = await readCatalog(connection, options);
-    release.version = version ?? catalog.release;
+    versionCode.version = version ?? catalog.release;
     for (const { name, storedName, chart } of catalog.machines) {
       charts.set(name, chart);
       storedNames.set(name, storedName);
@@ -111,7 +111,7 @@ export async function machinesClient(
   const accessFor = (name: string): MachineAccess =>
     known.has(name)
       ? access
-      : new MachineAccess(release, new Map([[name, { hosted: { name } }]]), chartsOf);
+      : new MachineAccess(versionCode, new Map([[name, { hosted: { name } }]]), chartsOf);
   /** Reads the names that a filter needs, and returns the filter with the time that remains. */
   const prepare = async (given: ListOptions = {}): Promise<ListOptions> => {
     // `list` and `count` explain what is wrong with such options.

@@ -5,7 +5,7 @@ import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
 import { replicate } from '../../replicate.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { memoryDevStores } from '../testSupport/memoryDevStore.fixture.js';
 import { devIdentity, unfitText } from './devStore.js';
 
@@ -63,7 +63,7 @@ it('adapts the instances of a log without charts, by comparing with the assumed 
   await settle(old.takeSnapshot());
   await settle(old.stop());
   const machines = replicate({ m: chartOf({ open: { after: { 1: 'paid' } }, paid: {} }) });
-  const { server, start } = create(machines, chartSetOf(releaseOf(full)));
+  const { server, start } = create(machines, chartSetOf(versionCodeOf(full)));
   await start();
   await settle(new Promise<void>((resolve) => clock.schedule(1_000, resolve)));
   expect((await settle(machines.actor(server, 'm', 'a').read())).value).toBe('paid');

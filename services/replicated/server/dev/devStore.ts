@@ -15,7 +15,7 @@ import { parseAddress } from '../../model/state/instance.js';
 import type { ChartSet } from '../../model/state/storedCharts.js';
 import { definitionOf, type Replicated } from '../../replicate.js';
 import type { Obstacle } from '../../step/adapting/fitCheck.js';
-import type { Releases } from '../../step/machineVersions.js';
+import type { CodeVersions } from '../../step/machineVersions.js';
 import { MigrationTimeout } from '../../step/timeLimit.js';
 
 export const devIdentity = { id: 'dev', cluster: 'dev', servers: { dev: 'dev' } } as const;
@@ -29,7 +29,7 @@ export interface DevPlatform {
 export class DevStore {
   readonly server: Server<any, any, any, any>;
   readonly #instances: Instances;
-  readonly #releases: Releases;
+  readonly #codeVersions: CodeVersions;
   readonly #clock: Clock;
   #failure: Error | undefined;
 
@@ -40,8 +40,8 @@ export class DevStore {
     assumedCharts?: ChartSet,
   ) {
     this.#clock = clock;
-    this.#releases = definitionOf(machines).releases;
-    this.#releases.isDevelopment = true;
+    this.#codeVersions = definitionOf(machines).codeVersions;
+    this.#codeVersions.isDevelopment = true;
     this.#instances = machines(devIdentity.id) as unknown as Instances;
     this.#instances.assumedCharts = assumedCharts;
     this.server = createServer({
@@ -78,12 +78,13 @@ export class DevStore {
       const { role, lastIndex, lastApplied } = this.server.status();
       if (role === 'leader') index ??= lastIndex;
       if (index === undefined || lastApplied < index) continue;
-      if (!deployment.lacksCode) return describeUnfit(this.#releases.newest, forgotten.values());
+      if (!deployment.lacksCode)
+        return describeUnfit(this.#codeVersions.newest, forgotten.values());
       const obstacles = deployment.unfit ?? [];
       // After a timeout the check does not go on, so forgetting that instance would not help.
       const hasTimedOut = obstacles.some(([, error]) => error instanceof MigrationTimeout);
       if (obstacles.length > 0 && (!mayForget || hasTimedOut))
-        throw new UnfitInstances(describeUnfit(this.#releases.newest, obstacles));
+        throw new UnfitInstances(describeUnfit(this.#codeVersions.newest, obstacles));
       for (const obstacle of obstacles) {
         const [{ address }] = obstacle;
         forgotten.set(address, obstacle);

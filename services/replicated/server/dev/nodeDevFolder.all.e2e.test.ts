@@ -12,7 +12,7 @@ import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { recordedAt } from '../../model/state/storedCharts.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { temporaryFolder } from '../testSupport/localServer.fixture.js';
 import { platformOf, prepareFolder, resetFolder } from './nodeDevFolder.js';
 
@@ -32,7 +32,7 @@ it('a reset removes only the log of a development server that is not running', a
 
 it('the charts in the marker of an earlier release are read', async () => {
   const folder = temporaryFolder();
-  const { charts } = recordedAt(6, chartSetOf(releaseOf(createMachine({}))));
+  const { charts } = recordedAt(6, chartSetOf(versionCodeOf(createMachine({}))));
   writeFileSync(
     join(folder, 'charts.json'),
     JSON.stringify({ version: 3, machines: { m: charts[0]!.skeleton } }),

@@ -1,4 +1,5 @@
 /** The folder of a development server: its log, and a file that marks the folder as such. */
+
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { bootstrapServer } from '../../../../actors/bootstrap.js';
 import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
 import { nodeDisk } from '../../../../actors/store/nodeDisk.js';
 import { systemClock } from '../../../../actors/time/clock.js';
+import { encoder } from '../../../../actors/wire/utf8.js';
 import { writeAtomically } from '../../../platform/operations/backup/nodeBackupFile.js';
 import type { ChartSet, ChartSkeleton } from '../../model/state/storedCharts.js';
 import { storedChartOf } from '../../step/adapting/skeleton.js';
@@ -32,7 +34,7 @@ export async function prepareFolder(folder: string): Promise<ChartSet | undefine
     if ((await readdir(folder)).some((name) => !name.startsWith('.')))
       throw new Error(`${folder} holds something other than a development server; choose another`);
     await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx' }).catch(() => {});
-    await writeAtomically(file, [new TextEncoder().encode('{}')]);
+    await writeAtomically(file, [encoder.encode('{}')]);
   }
   if (!existsSync(join(folder, names.log, 'identity')))
     await bootstrapServer({ ...devIdentity, store: platformOf(folder).createStore() });

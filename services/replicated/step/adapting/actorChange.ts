@@ -8,7 +8,7 @@ import type { StepContext } from '../../sandbox/stepContext.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import type { ActorUpgrade, TransitionTime } from '../evaluation/upgradeStep.js';
-import type { MachineRelease } from '../machineVersions.js';
+import type { VersionCode } from '../machineVersions.js';
 import type { ActorVersion } from './addedStates.js';
 import { convertsPayloads } from './convertPayloads.js';
 import { adaptHistory, type StateMatches, unpaired } from './matchStates.js';
@@ -54,7 +54,7 @@ export interface UpgradeRules {
   withOutput(instance: Adaptation, root: PackedState, chart: HostedChart): PackedState;
   transitionTime(base: DraftBase, version: number, changes: readonly ActorChange[]): TransitionTime;
   /** Throws if the upgrade's step has sent an invalid message. */
-  assertSendable(address: string, result: StepResult, release: MachineRelease): void;
+  assertSendable(address: string, result: StepResult, versionCode: VersionCode): void;
 }
 
 /** The transitions of a state for one event. */

@@ -33,10 +33,10 @@ import {
   type StatePlan,
 } from '../../testSupport/editedCharts.fixture.js';
 import { InstantGroup, viaJson } from '../../testSupport/instantGroup.fixture.js';
-import { type Migrate, Releases } from '../machineVersions.js';
+import { CodeVersions, type Migrate } from '../machineVersions.js';
 import { upgradeDraft } from './adaptInstance.js';
 import { oncePerShape } from './fittingShapes.js';
-import { chartSetOf, previousReleaseOf } from './skeleton.js';
+import { chartSetOf, previousCodeOf } from './skeleton.js';
 
 const common = { create: { m: true }, [unnamedSiblingsOption]: true };
 
@@ -218,9 +218,9 @@ function checkAdaptation(
   deploy: Deploy,
   store: InstanceStore,
   stored: Instance,
-  releases: Releases,
+  codeVersions: CodeVersions,
 ): boolean {
-  const [expected, release] = [new Prediction(deploy, stored), releases.newest];
+  const [expected, versionCode] = [new Prediction(deploy, stored), codeVersions.newest];
   const [{ lastNumber }, what] = [store, `after ${deploy.edit}, ${stored.address}`];
   const stepContext = { at: deploy.nowMs, seed: 0, runsOnce: true };
   const options = {
@@ -232,7 +232,7 @@ function checkAdaptation(
   let draft: ComputedDraft;
   try {
     draft = upgradeDraft(
-      { previous: previousReleaseOf(stored, store, releases), release },
+      { previous: previousCodeOf(stored, store, codeVersions), versionCode },
       stored,
       options,
     );
@@ -256,7 +256,7 @@ function checkAdaptation(
   );
   for (const { input, source, id, actor } of draft.activities) {
     const job = [...jobsOf(deploy.next), ...jobsOf(deploy.old)].find(({ tag }) => tag === input)!;
-    const label = logicLabels.get(release.machines.get('m')!.activityLogic(source)!);
+    const label = logicLabels.get(versionCode.machines.get('m')!.activityLogic(source)!);
     checkEqual(`${what}: the function for ${job.tag}`, label, job.src ?? job.tag);
     if (job.isSpawned) continue;
     const state = deploy.next.states.find(({ jobs }) => jobs.includes(job))!;
@@ -299,10 +299,10 @@ function tryEdit(
   const deploy = { edit, old, next, migrates, hasOldCode, nowMs: clock.wallMs() };
   const options = { version: 2, migrate: migrationOf(deploy), ...(hasOldCode && { before }) };
   const second = replicate({ m: machineFrom(next) }, { ...common, ...(migrates && options) });
-  const [{ releases }, instances] = [definitionOf(second), [...store.table.instances()]];
-  const unfit = instances.filter((it) => !checkAdaptation(deploy, store, it, releases));
+  const [{ codeVersions }, instances] = [definitionOf(second), [...store.table.instances()]];
+  const unfit = instances.filter((it) => !checkAdaptation(deploy, store, it, codeVersions));
   for (const instance of unfit) {
-    const isTried = oncePerShape(store, chartSetOf(releases.newest), () => true);
+    const isTried = oncePerShape(store, chartSetOf(codeVersions.newest), () => true);
     for (const other of instances) if (!unfit.includes(other)) isTried(other);
     check(isTried(instance), `after ${edit}, the check skips the unfit ${instance.address}`);
   }

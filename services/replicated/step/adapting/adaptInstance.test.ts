@@ -16,16 +16,16 @@ import {
 import { activeStateNodes } from '../../../../machines/xstate/xstateInternals.js';
 import { slow } from '../../../../testSupport/sampling.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { buildMachine, chartFamily, eventTypes } from '../../testSupport/randomCharts.fixture.js';
 import { activity } from '../activity.js';
 import { noActor } from '../failure.js';
 import type { Migrate } from '../machineVersions.js';
-import { type PayloadMigrations, Releases } from '../machineVersions.js';
+import { CodeVersions, type PayloadMigrations } from '../machineVersions.js';
 import { instance as linkTo } from '../messages/instanceLogic.js';
 import { upgradeEvent } from '../stepRunner.js';
 import { upgradeDraft } from './adaptInstance.js';
-import { chartSetOf, previousReleaseOf } from './skeleton.js';
+import { chartSetOf, previousCodeOf } from './skeleton.js';
 
 const work = activity(() => new Promise(() => {}));
 
@@ -36,18 +36,21 @@ function chart(states: object, implementations: object = {}, root: object = {}):
 }
 
 /** Begins an instance at time 1,000, and lets time pass until 5,000. */
-function running(machine: AnyStateMachine, rules?: number): DraftedInstance {
-  const instance = new DraftedInstance(releaseOf(machine), rules);
+function running(machine: AnyStateMachine, level?: number): DraftedInstance {
+  const instance = new DraftedInstance(versionCodeOf(machine), level);
   while ((instance.nextTimer?.dueMs ?? Number.POSITIVE_INFINITY) <= 5_000) instance.fireNextTimer();
   instance.nowMs = 5_000;
   return instance;
 }
 
 function upgrade(instance: DraftedInstance, machine: AnyStateMachine, migrate?: Migrate) {
-  const change = { previous: instance.release, release: releaseOf(machine, 2, migrate) };
+  const change = {
+    previous: instance.versionCode,
+    versionCode: versionCodeOf(machine, 2, migrate),
+  };
   instance.rules = 4;
   const draft = instance.store(upgradeDraft(change, instance.stored, instance.options()));
-  instance.release = change.release;
+  instance.versionCode = change.versionCode;
   return draft;
 }
 
@@ -59,7 +62,7 @@ const deadlines = ({ stored }: DraftedInstance) =>
     stored.timers.map(({ id, dueMs }) => [id?.replace('xstate.after.', ''), dueMs]),
   );
 
-describe.each([2, 4])('the timers of an instance from rules %i', (rules) => {
+describe.each([2, 4])('the timers of an instance from rules %i', (level) => {
   const waiting = (after: object, name = 'open') => ({ [name]: { after } });
   const named = (limit: unknown) => chart(waiting({ limit: 'over' }), { delays: { limit } });
   const tenSeconds = chart(waiting({ 10000: 'over' }));
@@ -120,7 +123,7 @@ describe.each([2, 4])('the timers of an instance from rules %i', (rules) => {
       moveTo('review'),
     ],
   ])('match the new chart after %s', (_, before, after, expected, migrate) => {
-    const instance = running(before, rules);
+    const instance = running(before, level);
     upgrade(instance, after, migrate);
     expect(deadlines(instance)).toEqual(expected);
     while (instance.nextTimer !== undefined) instance.fireNextTimer();
@@ -129,7 +132,7 @@ describe.each([2, 4])('the timers of an instance from rules %i', (rules) => {
 
   it('keep a delayed raise, unless the new chart has forgotten its event', () => {
     const entry = raise({ type: 'expire' }, { delay: 9_000, id: 'x' });
-    const instance = running(chart({ open: { entry, on: { expire: 'over' } } }), rules);
+    const instance = running(chart({ open: { entry, on: { expire: 'over' } } }), level);
     expect(() => upgrade(instance, chart({ open: { on: { lapse: 'over' } } }))).toThrow(
       'a timer will send expire, which the new chart does not handle',
     );
@@ -138,7 +141,7 @@ describe.each([2, 4])('the timers of an instance from rules %i', (rules) => {
   });
 });
 
-describe.each([2, 4])('the activities of an instance from rules %i', (rules) => {
+describe.each([2, 4])('the activities of an instance from rules %i', (level) => {
   const paying = (invoke: object, name = 'paying') =>
     chart({ [name]: { invoke: { onDone: 'over', ...invoke } } }, {}, { context: { cents: 5 } });
 
@@ -153,20 +156,20 @@ describe.each([2, 4])('the activities of an instance from rules %i', (rules) => 
       (old) => ({ ...old, children: { a: { ...old.children!['a']!, src: 'refund' } } }),
     ],
   ])('continue after %s', (_, invoke, after, migrate) => {
-    const instance = running(paying(invoke), rules);
+    const instance = running(paying(invoke), level);
     const { number } = instance.stored.activities[0]!;
     upgrade(instance, after, migrate);
     const [continued] = instance.stored.activities;
     expect(instance.stored.activities.map((one) => one.number)).toEqual([number]);
-    expect(instance.release.machines.get('m')!.activityLogic(continued!.source)).toBe(work);
+    expect(instance.versionCode.machines.get('m')!.activityLogic(continued!.source)).toBe(work);
     instance.report(continued!, 'done');
     expect(instance.snapshot.value).toBe('over');
   });
 
   it('are stopped and started as the new chart says', () => {
-    const removed = running(paying({ src: 'charge' }), rules);
+    const removed = running(paying({ src: 'charge' }), level);
     expect(upgrade(removed, chart({ paying: {} })).activities).toEqual([]);
-    const added = running(chart({ paying: {} }, {}, { context: { cents: 7 } }), rules);
+    const added = running(chart({ paying: {} }, {}, { context: { cents: 7 } }), level);
     const input = ({ context }: any) => context.cents;
     expect(upgrade(added, paying({ src: 'charge', input })).activities).toMatchObject([
       { input: 7 },
@@ -175,13 +178,13 @@ describe.each([2, 4])('the activities of an instance from rules %i', (rules) => 
 
   it('do not run again once they have finished', () => {
     const machine = paying({ src: 'charge', onDone: {} });
-    const instance = running(machine, rules);
+    const instance = running(machine, level);
     instance.report(instance.stored.activities[0]!, 'done');
     expect(upgrade(instance, machine).activities).toEqual([]);
   });
 
   it('refuse the upgrade if the new chart replaces them, unless migrate removes them', () => {
-    const instance = running(paying({ src: 'charge' }), rules);
+    const instance = running(paying({ src: 'charge' }), level);
     const refunding = paying({ src: 'refund' });
     expect(() => upgrade(instance, refunding)).toThrow(
       'invokes refund while 0.m.paying runs charge',
@@ -192,7 +195,7 @@ describe.each([2, 4])('the activities of an instance from rules %i', (rules) => 
 
   it('refuse the upgrade if the input of a new one needs the event', () => {
     const needsEvent = paying({ src: 'charge', input: ({ event }: any) => event.cents });
-    expect(() => upgrade(running(chart({ paying: {} }), rules), needsEvent)).toThrow(
+    expect(() => upgrade(running(chart({ paying: {} }), level), needsEvent)).toThrow(
       'an upgrade has no event',
     );
   });
@@ -259,7 +262,7 @@ describe('over random pairs of charts', () => {
 
   function runUntilUpgrade(machine: AnyStateMachine, types: readonly string[]) {
     try {
-      const instance = new DraftedInstance(releaseOf(machine));
+      const instance = new DraftedInstance(versionCodeOf(machine));
       for (const type of types) {
         if (type !== 'timer') instance.send({ type });
         else if (instance.nextTimer !== undefined) instance.fireNextTimer();
@@ -352,7 +355,7 @@ describe('over random pairs of charts', () => {
         }
         if (instance.snapshot.status !== 'active') return;
         expectMatch(instance, instance.snapshot, 0);
-        const hosted = instance.release.machines.get('m')!;
+        const hosted = instance.versionCode.machines.get('m')!;
         for (const { source, number } of instance.stored.activities) {
           expect(hosted.activityLogic(source)).toBeDefined();
           outcomes.add(
@@ -433,7 +436,7 @@ it('an upgrade is refused if a new invocation fails at its start', () => {
 
 it('a new named delay records its start, also in a state that the previous chart lacks', () => {
   const instance = running(chart({ open: {} }));
-  instance.release = releaseOf(chart({ other: {} }));
+  instance.versionCode = versionCodeOf(chart({ other: {} }));
   const next = chart({ open: { after: { limit: 'over' } } }, { delays: { limit: 100 } });
   expect(upgrade(instance, next).timers).toMatchObject([{ armedMs: 5_000, dueMs: 5_100 }]);
 });
@@ -495,10 +498,13 @@ it('a migration keeps the order in which parallel states take eventless transiti
   const machine = createMachine({ type: 'parallel', context: { log: '' }, states } as never);
   const instance = running(machine);
   for (const type of 'ba') instance.send({ type });
-  const change = { previous: instance.release, release: releaseOf(machine, 2, (old) => old) };
+  const change = {
+    previous: instance.versionCode,
+    versionCode: versionCodeOf(machine, 2, (old) => old),
+  };
   const options = { ...instance.options(), stepContext: { at: 0, seed: 0, runsOnce: true } };
   instance.store(upgradeDraft(change, instance.stored, options));
-  instance.release = change.release;
+  instance.versionCode = change.versionCode;
   instance.send({ type: 'go' });
   expect(instance.snapshot.context.log).toBe('ba');
 });
@@ -528,23 +534,26 @@ function deploy(
   migrate?: Migrate,
   payloads?: PayloadMigrations,
 ) {
-  const { version } = instance.release;
-  const release = {
-    ...releaseOf(machine, version + 1, migrate),
+  const { version } = instance.versionCode;
+  const versionCode = {
+    ...versionCodeOf(machine, version + 1, migrate),
     ...(payloads && { payloads: new Map([['m', payloads]]) }),
   };
-  const charts = StoredCharts.first(JSON.parse(JSON.stringify(chartSetOf(instance.release))), true);
-  const previous = previousReleaseOf(
+  const charts = StoredCharts.first(
+    JSON.parse(JSON.stringify(chartSetOf(instance.versionCode))),
+    true,
+  );
+  const previous = previousCodeOf(
     instance.stored as never,
     { upgradedFrom: 0, machinesVersion: version, charts },
-    new Releases([release]),
+    new CodeVersions([versionCode]),
   );
   const options = {
     ...instance.options(),
     stepContext: { at: instance.nowMs, seed: 0, runsOnce: true },
   };
-  const draft = instance.store(upgradeDraft({ previous, release }, instance.stored, options));
-  instance.release = release;
+  const draft = instance.store(upgradeDraft({ previous, versionCode }, instance.stored, options));
+  instance.versionCode = versionCode;
   return draft;
 }
 
@@ -642,7 +651,9 @@ describe('a deploy', () => {
         instance,
         open(next),
         'states' in next ? moveTo({ open: 's' }) : undefined,
-      ).activities.map(({ source }) => instance.release.machines.get('m')!.activityLogic(source));
+      ).activities.map(({ source }) =>
+        instance.versionCode.machines.get('m')!.activityLogic(source),
+      );
     if (typeof expected === 'string') expect(run).toThrow(expected);
     else expect(run()).toEqual(expected);
   });
@@ -692,9 +703,9 @@ describe('a deploy', () => {
 
   it('does not repeat the migration of a version that has refused the instance', () => {
     const instance = running(open({}));
-    const previous = releaseOf(open({}), 2, () => JSON.parse('{'));
+    const previous = versionCodeOf(open({}), 2, () => JSON.parse('{'));
     const refused = { ...instance.stored, failure: { refusedBy: 2, timers: [], activities: [] } };
-    const change = { previous, release: releaseOf(open({}), 3) };
+    const change = { previous, versionCode: versionCodeOf(open({}), 3) };
     expect(upgradeDraft(change, refused, instance.options()).release).toBe(3);
   });
 

@@ -42,7 +42,7 @@ import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
 import type { TransitionTime } from '../evaluation/upgradeStep.js';
 import { noActor } from '../failure.js';
-import { type MachineRelease, publicAddressOf } from '../machineVersions.js';
+import { publicAddressOf, type VersionCode } from '../machineVersions.js';
 import { cancellationsAtEnd, cancellationsBetween } from '../messages/links.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
 import { type ActorChange, type Adaptation, isRunning } from './actorChange.js';
@@ -52,18 +52,18 @@ import { PayloadConverter } from './convertPayloads.js';
 import { childRemedy } from './matchWork.js';
 import { currentRules, type UpgradeSemantics } from './upgradeRules.js';
 
-export interface ReleaseChange {
+export interface VersionChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
-  readonly previous: MachineRelease;
-  readonly release: MachineRelease;
+  readonly previous: VersionCode;
+  readonly versionCode: VersionCode;
   /** Receives what was decided for each machine actor, the root first. */
   readonly onAdapted?: ((changes: readonly ActorChange[]) => void) | undefined;
 }
 
 /** Returns the machine of an instance in a new version. Throws if that version has removed it. */
-export function hostedMachineOf(release: MachineRelease, address: string): HostedMachine {
+export function hostedMachineOf(versionCode: VersionCode, address: string): HostedMachine {
   const { machine } = parseAddress(address);
-  const hosted = release.machines.get(machine);
+  const hosted = versionCode.machines.get(machine);
   if (hosted !== undefined) return hosted;
   const remedy = 'let its instances end, forget them, or name it in `storedAs`';
   throw new Error(`the new version lacks the machine ${machine}; ${remedy}`);
@@ -71,11 +71,11 @@ export function hostedMachineOf(release: MachineRelease, address: string): Hoste
 
 /** Returns an instance's state under the new machine version. A failed instance stays failed. */
 export function upgradeDraft(
-  change: ReleaseChange,
+  change: VersionChange,
   base: DraftBase,
   options: DraftOptions,
 ): ComputedDraft {
-  hostedMachineOf(change.release, base.address);
+  hostedMachineOf(change.versionCode, base.address);
   const { failure, reason } = base;
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
   // If an `after` timer caused the failure, the upgrade may rename its event. So treat the failed
@@ -114,7 +114,7 @@ export function upgradeDraft(
 }
 
 class InstanceUpgrade {
-  readonly #change: ReleaseChange;
+  readonly #change: VersionChange;
   readonly #base: DraftBase;
   readonly #options: DraftOptions;
   readonly #instance: Adaptation;
@@ -127,7 +127,7 @@ class InstanceUpgrade {
   readonly #payloads: PayloadConverter | undefined;
   readonly #changes: ActorChange[] = [];
 
-  constructor(change: ReleaseChange, base: DraftBase, options: DraftOptions) {
+  constructor(change: VersionChange, base: DraftBase, options: DraftOptions) {
     const { address, release: from, timers } = base;
     const { key } = parseAddress(address);
     this.#change = change;
@@ -136,16 +136,16 @@ class InstanceUpgrade {
     const { stepContext, semantics, lastNumber } = options;
     const rules = (semantics as UpgradeSemantics).upgradeRulesOf?.(stepContext) ?? currentRules;
     // An attempt or a failed event can be older than its instance.
-    if (from < change.release.version && rules.convertsPayloads(change.release, 0))
-      this.#payloads = new PayloadConverter(change.release, address, stepContext);
+    if (from < change.versionCode.version && rules.convertsPayloads(change.versionCode, 0))
+      this.#payloads = new PayloadConverter(change.versionCode, address, stepContext);
     const readStored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
     // Each migration gets its own copy, because `migrate` may mutate its argument.
-    const migrateTo = (release: MachineRelease) =>
-      semantics.migrate(release, { address, state: readStored().state, from }, stepContext);
+    const migrateTo = (versionCode: VersionCode) =>
+      semantics.migrate(versionCode, { address, state: readStored().state, from }, stepContext);
     this.#activities = readStored().activities;
     const failedInUpgrade = base.failure?.refusedBy !== undefined;
     this.#oldState = failedInUpgrade ? readStored().state : migrateTo(change.previous);
-    this.#root = migrateTo(change.release);
+    this.#root = migrateTo(change.versionCode);
     if (base.failure !== undefined) this.#root = { ...this.#root, status: 'active' };
     this.#instance = {
       address,
@@ -162,9 +162,9 @@ class InstanceUpgrade {
   }
 
   draft(): ComputedDraft {
-    const { previous, release } = this.#change;
+    const { previous, versionCode } = this.#change;
     const instance = this.#instance;
-    const hosted = hostedMachineOf(release, instance.address);
+    const hosted = hostedMachineOf(versionCode, instance.address);
     const oldChart = previous.machines.get(hosted.name)?.chart;
     this.#root = instance.rules.adaptHistory(this.#root, oldChart, hosted.chart);
     if (!hosted.hasState(this.#root)) throw new MissingState();
@@ -183,7 +183,7 @@ class InstanceUpgrade {
 
   /** Enters the added states, starts the added work, and takes the enabled transitions. */
   #step(hosted: HostedMachine): ComputedDraft {
-    const { release, onAdapted } = this.#change;
+    const { versionCode, onAdapted } = this.#change;
     const instance = this.#instance;
     const { address, key, actors, rules, semantics, stepContext, lastNumber } = instance;
     const timers = instance.timers.filter(({ actor }) => isRunning(instance, actor));
@@ -198,15 +198,15 @@ class InstanceUpgrade {
       const run = () => hosted.createSystem(key).upgrade(stepBase, this.#changes, time);
       return inSandbox(stepContext, `${hosted.name}/invoke ${key}`, run, semantics.enterSandbox);
     };
-    const time = rules.transitionTime(this.#base, release.version, this.#changes);
+    const time = rules.transitionTime(this.#base, versionCode.version, this.#changes);
     let result = step(time);
-    rules.assertSendable(address, result, release);
+    rules.assertSendable(address, result, versionCode);
     if (time === 'trial') result = step('later');
     if (semantics.refusesGuesses) this.#assertHasFields(result.state);
     onAdapted?.(this.#changes);
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     const base = { ...this.#base, timers, activities };
-    return applyStep(base, { ...result, emitted }, release, { ...this.#options, lastNumber });
+    return applyStep(base, { ...result, emitted }, versionCode, { ...this.#options, lastNumber });
   }
 
   /** `state` is the result of the upgrade's step, whose entry actions may have set a field. */
@@ -220,7 +220,7 @@ class InstanceUpgrade {
       const added = addedFieldsOf(before.chart.original, after.chart.original);
       const lacked = lackedFields(added, own.context);
       if (lacked.length === 0) continue;
-      const { machine } = publicAddressOf(this.#change.release, this.#base.address);
+      const { machine } = publicAddressOf(this.#change.versionCode, this.#base.address);
       throw lackedFieldsError(machine, idsOf(child), lacked);
     }
   }
@@ -233,7 +233,7 @@ class InstanceUpgrade {
       this.#oldState.status === 'done' ? [] : cancellationsAtEnd(this.#oldState, root);
     const noEffects = { emitted, timers: [], kept: [], started: [], effects: [] };
     const result = { state, isChanged: true, handled: false, activityEvents: [], ...noEffects };
-    const draft = applyStep(this.#base, result as never, this.#change.release, this.#options);
+    const draft = applyStep(this.#base, result as never, this.#change.versionCode, this.#options);
     if (!this.#instance.timers.some(({ event }) => event === undefined)) return draft;
     return { ...draft, timers: this.#instance.timers, lastNumber: this.#options.lastNumber };
   }

@@ -8,11 +8,11 @@ import { StoredCharts } from '../../model/state/storedCharts.js';
 import { activityDelivery } from '../../model/stepResult.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { createWebClient } from '../../web/webClient.js';
 import { createWebHandler } from '../../web/webHandler.js';
 import { activity } from '../activity.js';
-import type { MachineRelease, PayloadMigrations } from '../machineVersions.js';
+import type { PayloadMigrations, VersionCode } from '../machineVersions.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { assertKeepsConversions, ConversionCheck, parkedEventsOf } from './droppedConversions.js';
@@ -364,10 +364,10 @@ describe('the conversions of several versions', () => {
   const edition = (
     version: number,
     own: PayloadMigrations,
-    earlier?: MachineRelease,
+    earlier?: VersionCode,
     name = 'job',
-  ): MachineRelease => ({
-    ...releaseOf(createMachine({}, { actors: { [name]: job } }), version),
+  ): VersionCode => ({
+    ...versionCodeOf(createMachine({}, { actors: { [name]: job } }), version),
     payloads: new Map([['m', own]]),
     earlier,
   });
@@ -375,8 +375,8 @@ describe('the conversions of several versions', () => {
   const parts = { input: mark, output: mark, error: mark, checkpoint: mark };
   const all = { input: mark, events: { book }, actors: { job: parts } };
   const second = edition(2, all);
-  const converterOf = (release: MachineRelease) =>
-    new PayloadConverter(release, 'm/k', { at: 0, seed: 0 });
+  const converterOf = (versionCode: VersionCode) =>
+    new PayloadConverter(versionCode, 'm/k', { at: 0, seed: 0 });
   const eventOf = (kind: 'done' | 'error' | 'event', value: object = {}) =>
     activityDelivery({ id: 'job' }, kind, value as never).event;
 
@@ -401,9 +401,9 @@ describe('the conversions of several versions', () => {
   });
 
   it('give each instance random values of its own', () => {
-    const release = edition(2, { input: () => Math.random() });
+    const versionCode = edition(2, { input: () => Math.random() });
     const inputOf = (address: string) =>
-      new PayloadConverter(release, address, { at: 0, seed: 0 }).startInput(0, 1);
+      new PayloadConverter(versionCode, address, { at: 0, seed: 0 }).startInput(0, 1);
     expect(inputOf('m/a')).not.toBe(inputOf('m/b'));
   });
 
@@ -414,8 +414,8 @@ describe('the conversions of several versions', () => {
 
   it('need a newer function for a renamed activity, and none for a removed machine', () => {
     const charts = StoredCharts.first(chartSetOf(edition(3, all)), true);
-    const check = (release: MachineRelease) => () =>
-      new ConversionCheck(charts, release, 'm/k').actor('input', 2);
+    const check = (versionCode: VersionCode) => () =>
+      new ConversionCheck(charts, versionCode, 'm/k').actor('input', 2);
     expect(check(edition(4, {}, second, 'task'))).toThrow('keep actors.job.input');
     expect(check({ ...edition(4, {}), machines: new Map() })).not.toThrow();
   });
@@ -481,8 +481,12 @@ describe('the conversions of several versions', () => {
   });
 
   it('add no fields to the commands of a client without code or version', () => {
-    const release = { ...edition(3, {}, second), version: 1, withoutCode: 'unversioned' as const };
-    expect(senderVersionOf(release, 'm', { events: [] })).toEqual({});
+    const versionCode = {
+      ...edition(3, {}, second),
+      version: 1,
+      withoutCode: 'unversioned' as const,
+    };
+    expect(senderVersionOf(versionCode, 'm', { events: [] })).toEqual({});
   });
 
   it('need a client whose version is a positive integer', () => {

@@ -27,11 +27,11 @@ import { inSandbox } from '../../sandbox/sandbox.js';
 import type { StepContext } from '../../sandbox/stepContext.js';
 import {
   type ConvertPayload,
-  type MachineRelease,
   type Migrations,
   type PayloadMigrations,
   publicNameOf,
   storedNameOf,
+  type VersionCode,
   withPlaceholders,
 } from '../machineVersions.js';
 import { childNames } from '../validation/validatePayloads.js';
@@ -44,20 +44,20 @@ type Fields = Readonly<Record<string, Packed>>;
 type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | undefined;
 
 /** Whether any payload of this version may need a conversion. */
-export function convertsPayloads(release: Migrations | undefined, from: number): boolean {
-  if (release === undefined || from >= release.version) return false;
-  return Boolean(release.payloads?.size) || convertsPayloads(release.earlier, from);
+export function convertsPayloads(versionCode: Migrations | undefined, from: number): boolean {
+  if (versionCode === undefined || from >= versionCode.version) return false;
+  return Boolean(versionCode.payloads?.size) || convertsPayloads(versionCode.earlier, from);
 }
 
 /** Converts the payloads of one instance. Each method returns an unchanged payload itself. */
 export class PayloadConverter {
-  readonly #release: MachineRelease;
+  readonly #versionCode: VersionCode;
   readonly #address: string;
   readonly #machine: string;
   readonly #context: StepContext;
 
-  constructor(release: MachineRelease, address: string, context: StepContext) {
-    this.#release = release;
+  constructor(versionCode: VersionCode, address: string, context: StepContext) {
+    this.#versionCode = versionCode;
     this.#address = address;
     this.#machine = parseAddress(address).machine;
     this.#context = context;
@@ -83,7 +83,7 @@ export class PayloadConverter {
       return { ...fields, value: this.#plainEvent(fields['value']!, from, this.#machine) };
     if (type !== '@undelivered' || fields['event'] === undefined)
       return this.#plainEvent(event, from, this.#machine);
-    const machine = storedNameOf(this.#release, fields['machine'] as string);
+    const machine = storedNameOf(this.#versionCode, fields['machine'] as string);
     return { ...fields, event: this.#plainEvent(fields['event'], from, machine) };
   }
 
@@ -108,7 +108,7 @@ export class PayloadConverter {
   activity(activity: Activity, from: number, child: PackedActor): Activity {
     if (activity.claim !== undefined)
       this.#assertNotRenamed(child, attemptParts, activity.claim.release ?? from);
-    if (payloadMigrationsOf(this.#release, this.#machine, from).length === 0) return activity;
+    if (payloadMigrationsOf(this.#versionCode, this.#machine, from).length === 0) return activity;
     const { claim, payloadDigest: _, ...rest } = activity;
     const { input: oldInput = pack(undefined, 'input') } = activity;
     const { input } = this.#withPart({ input: oldInput }, 'input', from, child);
@@ -117,7 +117,7 @@ export class PayloadConverter {
       checkpoint: this.checkpoint(rest.checkpoint.value, from, child),
     };
     const converted = { ...rest, ...(isChanged && { input }), ...saved, ...payloadDigestOf(input) };
-    const logic = this.#release.machines.get(this.#machine)!.activityLogic(activity.source);
+    const logic = this.#versionCode.machines.get(this.#machine)!.activityLogic(activity.source);
     if (claim === undefined || !isPromiseLogic(logic)) return converted;
     return {
       ...converted,
@@ -150,15 +150,15 @@ export class PayloadConverter {
 
   /** Throws if a version in `before` may list the child's logic under another name. */
   #assertNotRenamed(child: PackedActor, parts: readonly Part[], from: number): void {
-    const has = ({ machines }: MachineRelease, name: string): boolean =>
+    const has = ({ machines }: VersionCode, name: string): boolean =>
       childNames(machines.get(this.#machine)!.chart.original).includes(name);
-    for (let link = this.#release.earlier; link && link.version > from; link = link.earlier) {
+    for (let link = this.#versionCode.earlier; link && link.version > from; link = link.earlier) {
       const actors = link.payloads?.get(this.#machine)?.actors ?? {};
       const lost = Object.keys(actors).find(
-        (name) => parts.some((part) => actors[name]?.[part]) && !has(this.#release, name),
+        (name) => parts.some((part) => actors[name]?.[part]) && !has(this.#versionCode, name),
       );
       const name = listedNameOf(child);
-      if (lost === undefined || has(link, name) || !has(this.#release, name)) continue;
+      if (lost === undefined || has(link, name) || !has(this.#versionCode, name)) continue;
       const problem = `version ${link.version} converts payloads of ${lost}, which may be ${name}`;
       const remedy = 'first upgrade to that version, and let older attempts end';
       throw new Rejection('unfit', `${problem}; ${remedy}`);
@@ -167,11 +167,11 @@ export class PayloadConverter {
 
   #convert(old: Packed, from: number, name: string, select: Select, machine = this.#machine) {
     let [payload, oldVersion] = [old, from];
-    for (const [version, changed] of payloadMigrationsOf(this.#release, machine, from)) {
+    for (const [version, changed] of payloadMigrationsOf(this.#versionCode, machine, from)) {
       const convert = select(changed, payload);
       if (convert === undefined) continue;
       if (from === unknownVersion) {
-        const subject = `version ${version} of ${publicNameOf(this.#release, machine)}`;
+        const subject = `version ${version} of ${publicNameOf(this.#versionCode, machine)}`;
         const remedy = 'give the client its `version`, or reload an outdated page';
         throw new Rejection('unfit', `${subject} has changed the meaning of ${name}; ${remedy}`);
       }

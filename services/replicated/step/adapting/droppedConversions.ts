@@ -19,7 +19,7 @@ import { type Instance, parseAddress } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import type { StoredChart, StoredCharts } from '../../model/state/storedCharts.js';
 import { activityEventTypes } from '../../model/stepResult.js';
-import { type MachineRelease, type Migrations, storedNameOf } from '../machineVersions.js';
+import { type Migrations, storedNameOf, type VersionCode } from '../machineVersions.js';
 import { childNames } from '../validation/validatePayloads.js';
 import { payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
@@ -31,11 +31,11 @@ export type Part = (typeof parts)[number];
 
 /** Returns, by the path of each function in `migratePayloads`, the newest version that has it. */
 export function conversionsOf(
-  release: Migrations,
+  versionCode: Migrations,
   machine: string,
 ): Pick<StoredChart, 'conversions'> {
   const conversions: Record<string, number> = {};
-  for (const [version, { input, events, actors }] of payloadMigrationsOf(release, machine, 0)) {
+  for (const [version, { input, events, actors }] of payloadMigrationsOf(versionCode, machine, 0)) {
     if (input !== undefined) conversions['input'] = version;
     for (const [type, convert] of Object.entries(events ?? {}))
       if (convert !== undefined) conversions[`events.${type}`] = version;
@@ -48,12 +48,12 @@ export function conversionsOf(
 /** Each method throws if `release` lacks a function that a payload of one instance needs. */
 export class ConversionCheck {
   readonly #charts: StoredCharts | undefined;
-  readonly #release: MachineRelease;
+  readonly #versionCode: VersionCode;
   readonly #machine: string;
 
-  constructor(charts: StoredCharts | undefined, release: MachineRelease, address: string) {
+  constructor(charts: StoredCharts | undefined, versionCode: VersionCode, address: string) {
     this.#charts = charts;
-    this.#release = release;
+    this.#versionCode = versionCode;
     this.#machine = parseAddress(address).machine;
   }
 
@@ -68,7 +68,11 @@ export class ConversionCheck {
     if (kind === 'done' || kind === 'error') this.actor(kind === 'done' ? 'output' : kind, from);
     else if (type === activityEventTypes.event) this.event(fields['value'], from);
     else if (type === '@undelivered')
-      this.event(fields['event'], from, storedNameOf(this.#release, fields['machine'] as string));
+      this.event(
+        fields['event'],
+        from,
+        storedNameOf(this.#versionCode, fields['machine'] as string),
+      );
     else this.#assertKept(`events.${type}`, from, machine);
   }
 
@@ -79,18 +83,18 @@ export class ConversionCheck {
         version > from && path.startsWith('actors.') && path.endsWith(`.${part}`) ? path : [],
       );
     const needed = pathsIn(this.#charts?.machines.get(machine));
-    const chart = this.#release.machines.get(machine)?.chart.original;
+    const chart = this.#versionCode.machines.get(machine)?.chart.original;
     if (needed.length === 0 || chart === undefined) return;
     const current = new Set(childNames(chart).map((name) => `actors.${name}.${part}`));
     // The function of an activity that the chart lacks may be listed under its new name.
-    const listsAny = pathsIn(conversionsOf(this.#release, machine)).length > 0;
+    const listsAny = pathsIn(conversionsOf(this.#versionCode, machine)).length > 0;
     for (const path of needed)
       if (current.has(path) || !listsAny) this.#assertKept(path, from, machine);
   }
 
   #assertKept(path: string, from: number, machine: string): void {
     if ((this.#charts?.machines.get(machine)?.conversions?.[path] ?? 0) <= from) return;
-    if ((conversionsOf(this.#release, machine).conversions?.[path] ?? 0) > from) return;
+    if ((conversionsOf(this.#versionCode, machine).conversions?.[path] ?? 0) > from) return;
     const problem =
       from === unknownVersion
         ? `the meaning of ${path} has changed; give the client its \`version\`, or reload the page`
@@ -125,11 +129,11 @@ export function parkedEventsOf(
 export function assertKeepsConversions(
   instance: Omit<Instance, 'digest'>,
   charts: StoredCharts | undefined,
-  release: MachineRelease,
+  versionCode: VersionCode,
   parked: readonly ParkedEvent[] = [],
 ): void {
   const { address, pause, failure, timers, release: own } = instance;
-  const check = new ConversionCheck(charts, release, address);
+  const check = new ConversionCheck(charts, versionCode, address);
   for (const message of pause?.inbox ?? [])
     check.event(JSON.parse(message.event), message.release ?? own);
   for (const { event, from = own } of failure ? [failure, ...failure.timers] : timers)
@@ -137,7 +141,7 @@ export function assertKeepsConversions(
   for (const { event, from } of parked) check.event(event, from);
   const start = failure?.onRetry;
   if (typeof start === 'object')
-    new ConversionCheck(charts, release, start.to).startInput(start.release ?? own);
+    new ConversionCheck(charts, versionCode, start.to).startInput(start.release ?? own);
   for (const { claim, checkpoint } of (failure ?? instance).activities) {
     check.actor('input', own);
     if (checkpoint !== undefined) check.actor('checkpoint', own);

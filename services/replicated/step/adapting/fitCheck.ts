@@ -173,14 +173,14 @@ export interface BackgroundCheckHost {
 export class BackgroundCheck extends FitCheck {
   readonly host: BackgroundCheckHost;
   /** A pass over an older version of the store does not count for `hasPassed`. */
-  passedVersionMin = 0;
+  passedRevisionMin = 0;
   /** The store's version at the start of the latest complete pass; -1 before the first. */
-  checkedVersion = -1;
+  checkedRevision = -1;
   /** The growth in the latest pass over all instances. */
   totalGrowth = noGrowth;
   /** The size of the store at the start of that pass. */
   #measuredBytes = 0;
-  #passedVersion = -1;
+  #passedRevision = -1;
   #isRunning = false;
   #cancelPause: (() => void) | undefined;
 
@@ -191,11 +191,11 @@ export class BackgroundCheck extends FitCheck {
 
   /** Whether some pass has found that all instances fit. */
   get hasPassed(): boolean {
-    return this.#passedVersion >= this.passedVersionMin;
+    return this.#passedRevision >= this.passedRevisionMin;
   }
 
   get hasResult(): boolean {
-    return this.checkedVersion >= 0;
+    return this.checkedRevision >= 0;
   }
 
   get fits(): boolean {
@@ -203,14 +203,14 @@ export class BackgroundCheck extends FitCheck {
   }
 
   get isCurrent(): boolean {
-    return this.checkedVersion === this.host.store.version || this.endedBy !== undefined;
+    return this.checkedRevision === this.host.store.revision || this.endedBy !== undefined;
   }
 
   /** Schedules a pass if instances have changed, or a shortage has ended. If urgent, at once. */
   update(isUrgent: boolean): void {
     const { store, clock } = this.host;
     if (this.endedBy !== undefined && store.get(this.endedBy) === undefined)
-      [this.endedBy, this.checkedVersion] = [undefined, -1];
+      [this.endedBy, this.checkedRevision] = [undefined, -1];
     if (this.#isRunning || (this.#cancelPause && !isUrgent)) return;
     if (this.isCurrent && (!this.shortage || this.host.shortageOf(this.totalGrowth))) return;
     this.#cancelPause?.();
@@ -222,24 +222,24 @@ export class BackgroundCheck extends FitCheck {
       this.#isRunning = true;
       const bytes = store.heldBytes - store.receipts.bytes;
       const isStale = Math.abs(bytes - this.#measuredBytes) > this.#measuredBytes / 8;
-      const since = isStale ? -1 : this.checkedVersion;
+      const since = isStale ? -1 : this.checkedRevision;
       if (since < 0) [this.growth, this.#measuredBytes] = [noGrowth, bytes];
-      this.#checkFrom(0, since, store.version);
+      this.#checkFrom(0, since, store.revision);
     });
   }
 
-  #checkFrom(page: number, since: number, version: number): void {
+  #checkFrom(page: number, since: number, revision: number): void {
     const { store, clock, tryInstance } = this.host;
     if (!this.host.isNeeded()) return void (this.#isRunning = false);
     const next = this.addSlice(store, { page, since }, tryInstance, () => clock.monotonicMs());
-    if (next !== undefined) return clock.defer(() => this.#checkFrom(next, since, version));
+    if (next !== undefined) return clock.defer(() => this.#checkFrom(next, since, revision));
     for (const address of this.unfit.keys())
       if (store.get(address) === undefined) this.unfit.delete(address);
-    this.checkedVersion = version;
+    this.checkedRevision = revision;
     this.#isRunning = false;
     if (since < 0) this.totalGrowth = this.growth;
     this.shortage = this.host.shortageOf(this.totalGrowth);
-    if (this.fits) this.#passedVersion = version;
+    if (this.fits) this.#passedRevision = revision;
     this.host.onPassEnded();
     this.update(false);
   }

@@ -3,7 +3,7 @@ import { createMachine, fromPromise, fromTransition } from 'xstate';
 import { slow } from '../../../../testSupport/sampling.js';
 import type { Instance } from '../../model/state/instance.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { instance as linkTo } from '../messages/instanceLogic.js';
 import { oncePerShape } from './fittingShapes.js';
 import { chartSetOf } from './skeleton.js';
@@ -17,7 +17,7 @@ function chartsOf({ child = { a: {}, b: {} }, version = 1, ...edits }: Record<st
     child: createMachine({ initial: 'a', states: child }),
   };
   const machine = createMachine({ initial: 'open', states }, { actors, delays: { due: () => 1 } });
-  return chartSetOf(releaseOf(machine, version));
+  return chartSetOf(versionCodeOf(machine, version));
 }
 
 /** 100 instances of three shapes: 50 are paid, and half of the open ones await a reminder. */
@@ -90,13 +90,13 @@ it.each<[string, object, object, number]>([
   ],
 ])('with %s, instances of two shapes are tried as needed', (_, before, after, count) => {
   const charts = StoredCharts.first(
-    chartSetOf(releaseOf(createMachine({ ...before, on: { gone: {} } }))),
+    chartSetOf(versionCodeOf(createMachine({ ...before, on: { gone: {} } }))),
     true,
   );
   const onSkipped = vi.fn();
   const check = oncePerShape(
     { charts },
-    chartSetOf(releaseOf(createMachine(after))),
+    chartSetOf(versionCodeOf(createMachine(after))),
     () => 'growth',
     onSkipped,
   );
@@ -111,8 +111,11 @@ it.each<[string, object, object, number]>([
 });
 
 it('remembers at most 10,000 shapes', slow, () => {
-  const charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({ on: { a: {} } }))), true);
-  const check = oncePerShape({ charts }, chartSetOf(releaseOf(createMachine({}))), () => true);
+  const charts = StoredCharts.first(
+    chartSetOf(versionCodeOf(createMachine({ on: { a: {} } }))),
+    true,
+  );
+  const check = oncePerShape({ charts }, chartSetOf(versionCodeOf(createMachine({}))), () => true);
   const isTried = (n: number) =>
     check({ ...instances[0]!, timers: [{ event: { type: `e${n}` } }] as never });
   for (let n = 1; n <= 10_001; n++) isTried(n);

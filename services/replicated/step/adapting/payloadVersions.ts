@@ -9,14 +9,14 @@ export const unknownVersion = 0;
 
 /** Returns the versions above `from` that convert payloads of this machine, oldest first. */
 export function payloadMigrationsOf(
-  release: Migrations | undefined,
+  versionCode: Migrations | undefined,
   machine: string,
   from: number,
 ): readonly (readonly [version: number, PayloadMigrations])[] {
-  if (release === undefined || from >= release.version) return [];
-  const earlier = payloadMigrationsOf(release.earlier, machine, from);
-  const own = release.payloads?.get(machine);
-  return own === undefined ? earlier : [...earlier, [release.version, own]];
+  if (versionCode === undefined || from >= versionCode.version) return [];
+  const earlier = payloadMigrationsOf(versionCode.earlier, machine, from);
+  const own = versionCode.payloads?.get(machine);
+  return own === undefined ? earlier : [...earlier, [versionCode.version, own]];
 }
 
 export function ownField<T>(object: Readonly<Record<string, T>> | undefined, name: unknown) {
@@ -31,11 +31,11 @@ export function typeOfPacked(event: Packed): unknown {
 
 /** Returns the fields with which a client of this version sends these payloads. */
 export function senderVersionOf(
-  release: Migrations,
+  versionCode: Migrations,
   machine: string,
   { events, start }: Pick<SendCommand, 'events' | 'start'>,
 ): SenderVersion {
-  const { version, withoutCode } = release;
+  const { version, withoutCode } = versionCode;
   // An empty log of an earlier release begins at `release`, whose default is 1.
   if (withoutCode === 'unversioned')
     return version > 1 ? { release: version, isUnversioned: true } : {};
@@ -43,7 +43,7 @@ export function senderVersionOf(
   // Without the code, any payload may be one that has changed.
   if (withoutCode === 'versioned') return { release: version, releaseMin: version };
   const [releaseMin] =
-    payloadMigrationsOf(release, machine, 0).findLast(
+    payloadMigrationsOf(versionCode, machine, 0).findLast(
       ([, changed]) =>
         (changed.input !== undefined && typeof start === 'object' && start.input !== undefined) ||
         events.some((event) => ownField(changed.events, typeOfPacked(event))),
@@ -52,8 +52,13 @@ export function senderVersionOf(
 }
 
 /** Returns the version that has made the payloads of a command. */
-export function versionOfSender({ release, isUnversioned }: SenderVersion): number {
-  return isUnversioned === true || !Number.isInteger(release) ? unknownVersion : release!;
+export function versionOfSender({
+  release: machinesVersion,
+  isUnversioned,
+}: SenderVersion): number {
+  return isUnversioned === true || !Number.isInteger(machinesVersion)
+    ? unknownVersion
+    : machinesVersion!;
 }
 
 /** Validates the option `version` of a client that lacks the machines' code. */

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { definitionOf, replicate } from '../../replicate.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
-import { chartSetOf, previousReleaseOf } from './skeleton.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
+import { chartSetOf, previousCodeOf } from './skeleton.js';
 
-function releasesWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
+function versionsWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
   const parcel = createMachine({ initial: 'driving', states: { driving } });
   const states = {
     open: { after: { wait: 'sent' }, on: { send: 'sent' }, ...open },
@@ -13,10 +13,10 @@ function releasesWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
   };
   const implementations = { actors: { parcel }, delays: { wait: waitMs } };
   const order = createMachine({ initial: 'open', states } as never, implementations as never);
-  return definitionOf(replicate({ order })).releases;
+  return definitionOf(replicate({ order })).codeVersions;
 }
 
-const original = chartSetOf(releasesWith().newest);
+const original = chartSetOf(versionsWith().newest);
 
 it.each([
   ['an action', { open: { entry: assign({}) } }, false, false],
@@ -24,7 +24,7 @@ it.each([
   ['a named delay', { waitMs: 600 }, true, true],
   ['a timer of a child', { driving: { after: { 5: {} } } }, true, true],
 ])('an edit of %s changes the id and the layout as needed', (_, edit, isNoticed, isAdapted) => {
-  const { id, charts } = chartSetOf(releasesWith(edit).newest);
+  const { id, charts } = chartSetOf(versionsWith(edit).newest);
   expect(id !== original.id).toBe(isNoticed);
   expect(charts[0]!.layout !== original.charts[0]!.layout).toBe(isAdapted);
 });
@@ -32,10 +32,10 @@ it.each([
 it('a stored chart stands in for its code, with its states, delays, events and children', () => {
   const charts = StoredCharts.first(JSON.parse(JSON.stringify(original)), true);
   const instance = { address: 'order/1', release: 1 } as never;
-  const placeholder = previousReleaseOf(
+  const placeholder = previousCodeOf(
     instance,
     { upgradedFrom: 0, machinesVersion: 1, charts },
-    releasesWith({ waitMs: 9 }),
+    versionsWith({ waitMs: 9 }),
   );
   expect(chartSetOf(placeholder).charts).toEqual([
     { ...original.charts[0], handlers: expect.anything() },
@@ -44,7 +44,7 @@ it('a stored chart stands in for its code, with its states, delays, events and c
 
 it('a stored chart omits an actor whose implementation is undefined', () => {
   const machine = createMachine({}, { actors: { optional: undefined } } as never);
-  expect(chartSetOf(releaseOf(machine)).charts[0]!.skeleton.actors).toEqual({});
+  expect(chartSetOf(versionCodeOf(machine)).charts[0]!.skeleton.actors).toEqual({});
 });
 
 it('a stored chart keeps an initial transition, and a machine that invokes itself', () => {
@@ -52,22 +52,22 @@ it('a stored chart keeps an initial transition, and a machine that invokes itsel
   const states = { leaf: {}, branch: { invoke: { src: 'self' } } };
   const tree = createMachine({ initial: { target: 'leaf' }, states } as never, { actors } as never);
   actors['self'] = tree;
-  const set = chartSetOf(releaseOf(tree));
+  const set = chartSetOf(versionCodeOf(tree));
   expect(set.charts[0]!.skeleton).toMatchObject({
     config: { initial: 'leaf' },
     actors: { self: 0 },
   });
   const group = { upgradedFrom: 0, machinesVersion: 1, charts: StoredCharts.first(set, true) };
-  const placeholder = previousReleaseOf(
+  const placeholder = previousCodeOf(
     { address: 'm/1', release: 1 } as never,
     group,
-    releasesWith(),
+    versionsWith(),
   );
   expect(chartSetOf(placeholder).charts).toEqual(set.charts);
 });
 
 it('a stored chart tells which events have other transitions', () => {
-  const chartWith = (on: object) => chartSetOf(releasesWith({ open: { on } }).newest).charts[0]!;
+  const chartWith = (on: object) => chartSetOf(versionsWith({ open: { on } }).newest).charts[0]!;
   const [old, edited] = [
     chartWith({ send: 'sent', stay: {} }),
     chartWith({ send: 'open', stay: {} }),
@@ -77,14 +77,14 @@ it('a stored chart tells which events have other transitions', () => {
 });
 
 it('a server that has the code of a stored chart uses that code', () => {
-  const [releases, charts] = [releasesWith(), StoredCharts.first(original, true)];
+  const [codeVersions, charts] = [versionsWith(), StoredCharts.first(original, true)];
   const instance = { address: 'order/1', release: 1 } as never;
   expect(
-    previousReleaseOf(instance, { upgradedFrom: 0, machinesVersion: 1, charts }, releases),
-  ).toBe(releases.newest);
+    previousCodeOf(instance, { upgradedFrom: 0, machinesVersion: 1, charts }, codeVersions),
+  ).toBe(codeVersions.newest);
 });
 
 it('the charts of a version are computed once', () => {
-  const { newest } = releasesWith();
+  const { newest } = versionsWith();
   expect(chartSetOf(newest)).toBe(chartSetOf(newest));
 });

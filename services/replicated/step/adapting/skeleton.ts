@@ -39,7 +39,7 @@ import {
   type StoredChart,
 } from '../../model/state/storedCharts.js';
 import { HostedMachine } from '../evaluation/hostedMachine.js';
-import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
+import { type CodeVersions, publicNameOf, type VersionCode } from '../machineVersions.js';
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { actionLabelsOf, labelsByMachine } from './actionLabels.js';
@@ -48,34 +48,38 @@ import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
 import { reactionsByMachine, reactionsOf } from './reactions.js';
 
-const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
+const setsByCode = new WeakMap<VersionCode, ChartSet>();
 const placeholders = new WeakMap<StoredChart, ReadonlyMap<string, HostedMachine>>();
 
 const hashOf = (value: unknown): string => formatDigest(digestOf(JSON.stringify(value), ''));
 
-export function chartSetOf(release: MachineRelease): ChartSet {
-  let set = setsByRelease.get(release);
+export function chartSetOf(versionCode: VersionCode): ChartSet {
+  let set = setsByCode.get(versionCode);
   if (set !== undefined) return set;
   const transitions: unknown[] = [];
-  const charts = [...release.machines].map(([name, { chart }]) =>
-    storedChartOf(name, publicNameOf(release, name), skeletonOf(chart.original, [], transitions)),
+  const charts = [...versionCode.machines].map(([name, { chart }]) =>
+    storedChartOf(
+      name,
+      publicNameOf(versionCode, name),
+      skeletonOf(chart.original, [], transitions),
+    ),
   );
-  const { version } = release;
+  const { version } = versionCode;
   // Release 0.5.0 converts no payloads, so its ids stay valid.
   const converted = charts.flatMap(({ name }) => {
-    const { conversions = {} } = conversionsOf({ ...release, earlier: undefined }, name);
+    const { conversions = {} } = conversionsOf({ ...versionCode, earlier: undefined }, name);
     return Object.keys(conversions).map((path) => `${name} ${path}`);
   });
   const id = hashOf([version, charts, transitions, ...converted.sort()]);
-  const detailed = charts.map((chart) => withDetails(chart, release));
+  const detailed = charts.map((chart) => withDetails(chart, versionCode));
   set = { id, version, charts: detailed, fieldsId: hashOf(detailed.map((it) => it.fields)) };
-  setsByRelease.set(release, set);
+  setsByCode.set(versionCode, set);
   return set;
 }
 
 /** Adds what the id of a set does not cover, so that all releases agree on that id. */
-function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
-  const { original } = release.machines.get(chart.name)!.chart;
+function withDetails(chart: StoredChart, versionCode: VersionCode): StoredChart {
+  const { original } = versionCode.machines.get(chart.name)!.chart;
   const reactions: Record<string, Reactions> = {};
   const actions: Record<string, ActionLabels> = {};
   const fields: Record<string, FieldPath[]> = {};
@@ -92,19 +96,19 @@ function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
   const reaches = reachesOf(reactions, reach.exits);
   const hasFields = Object.values(fields).some(({ length }) => length > 0);
   const layout = [chart.layout, hashOf(reaches), ...(hasFields ? [hashOf(fields)] : [])].join('+');
-  const needsStart = release.explicitMachines?.has(chart.name) === true;
+  const needsStart = versionCode.explicitMachines?.has(chart.name) === true;
   const details = { reactions, actions, layout, handlers: hashHandlers(original.root) };
-  return { ...chart, ...details, fields, needsStart, ...conversionsOf(release, chart.name) };
+  return { ...chart, ...details, fields, needsStart, ...conversionsOf(versionCode, chart.name) };
 }
 
 /** Returns the logic of all activities that a worker with this code can run. */
-export function activitiesByKey(releases: Releases): ReadonlyMap<string, AnyActorLogic> {
+export function activitiesByKey(codeVersions: CodeVersions): ReadonlyMap<string, AnyActorLogic> {
   const logics = new Map<string, AnyActorLogic>();
-  for (const release of releases.all()) {
-    for (const chart of chartSetOf(release).charts) {
+  for (const versionCode of codeVersions.all()) {
+    for (const chart of chartSetOf(versionCode).charts) {
       for (const source of activityKeysOf(chart).keys()) {
-        const logic = release.machines.get(chart.name)!.activityLogic(source)!;
-        const key = activityKeyOf(chart, release.version, source)!;
+        const logic = versionCode.machines.get(chart.name)!.activityLogic(source)!;
+        const key = activityKeyOf(chart, versionCode.version, source)!;
         logics.set(key, logic).set(placedKeyOf(chart, key, source), logic);
       }
     }
@@ -194,21 +198,21 @@ function skeletonOf(
  * Returns the machines under which an instance last ran: their code if this server has it, and
  * otherwise a placeholder that must not run any step.
  */
-export function previousReleaseOf(
+export function previousCodeOf(
   instance: Omit<Instance, 'digest'>,
   group: Pick<InstanceStore, 'upgradedFrom' | 'machinesVersion' | 'charts'>,
-  releases: Releases,
-): MachineRelease {
+  codeVersions: CodeVersions,
+): VersionCode {
   const { upgradedFrom, machinesVersion, charts } = group;
   // The state of the instance may be even older than this version.
   const version = Math.max(instance.release, upgradedFrom || machinesVersion);
-  if (charts === undefined) return releases.get(version);
-  const code = releases.has(version) ? releases.get(version) : releases.newest;
+  if (charts === undefined) return codeVersions.get(version);
+  const code = codeVersions.has(version) ? codeVersions.get(version) : codeVersions.newest;
   const stored = charts.chartOf(instance);
   const isActive = charts.hasActiveLayout(instance) && charts.isActive(chartSetOf(code));
   // The code of `before` must count alike in the check of an upgrade and after its switch.
   const isUsable = (chart: StoredChart): boolean =>
-    code === releases.newest
+    code === codeVersions.newest
       ? isActive
       : (isActive || version < machinesVersion) && hasLayoutOf(chart, code);
   if (code.version === version && (!stored || isUsable(stored))) return code;
@@ -217,7 +221,7 @@ export function previousReleaseOf(
 }
 
 /** Guards do not count, because the log does not record a deploy that changes nothing else. */
-function hasLayoutOf(stored: StoredChart, code: MachineRelease): boolean {
+function hasLayoutOf(stored: StoredChart, code: VersionCode): boolean {
   const own = chartSetOf(code).charts.find(({ name }) => name === stored.name);
   if (!own || baseLayoutOf(own.layout) !== baseLayoutOf(stored.layout)) return false;
   if (own.layout === stored.layout || stored.reactions === undefined) return true;

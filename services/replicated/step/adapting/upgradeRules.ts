@@ -53,7 +53,7 @@ export const currentRules: UpgradeRules = {
   },
 
   // The check of a deploy stores no draft, so it must meet an invalid message here.
-  assertSendable(address, { emitted }, release) {
-    for (const sent of emitted.filter(isMessageEvent)) encodeMessage(address, sent, release);
+  assertSendable(address, { emitted }, versionCode) {
+    for (const sent of emitted.filter(isMessageEvent)) encodeMessage(address, sent, versionCode);
   },
 };

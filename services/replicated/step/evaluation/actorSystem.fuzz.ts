@@ -11,7 +11,7 @@ import { limits } from '../../model/limits.js';
 import { copyJson } from '../../model/packing/pack.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { type ComputedDraft } from '../../model/stepResult.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import type { World } from '../../testSupport/randomCharts.fixture.js';
 import {
   buildMachine,
@@ -112,7 +112,7 @@ function checkActivities({ activities, activityEvents }: ComputedDraft, { runnin
 export async function compareWithXState(
   dice: Dice,
   build: (world: World) => AnyStateMachine,
-  rules: number,
+  level: number,
 ): Promise<ComputedDraft[]> {
   const [world, hosted]: [World, World] = [
     { running: new Map(), effects: [] },
@@ -130,7 +130,7 @@ export async function compareWithXState(
   plain.start();
   let instance!: DraftedInstance;
   const describe = (snapshot: object): unknown =>
-    copyJson(describeActor(rules < 4 ? { ...snapshot, children: {} } : snapshot));
+    copyJson(describeActor(level < 4 ? { ...snapshot, children: {} } : snapshot));
   /** Returns whether the root is still active. */
   const compare = (step: () => ComputedDraft): boolean => {
     const [expected, error] = [plain.getSnapshot(), thrownBy(() => drafts.push(step()))];
@@ -159,12 +159,12 @@ export async function compareWithXState(
     );
     // XState can enter a state that it has not left, and keeps the first invocation running. A
     // single actor replaces it.
-    if (rules < 4 && world.running.size > Object.keys(expected.children).length) return false;
+    if (level < 4 && world.running.size > Object.keys(expected.children).length) return false;
     checkActivities(draft, world);
     return true;
   };
   let isActive = compare(
-    () => (instance = new DraftedInstance(releaseOf(build(hosted)), rules)).draft,
+    () => (instance = new DraftedInstance(versionCodeOf(build(hosted)), level)).draft,
   );
   for (let count = 0; isActive && count < 12; count++) {
     const [timer] = [...timers].sort((a, b) => a.dueMs - b.dueMs);
@@ -177,7 +177,7 @@ export async function compareWithXState(
     } else if (instance.stored.activities.length > 0 && dice.oneIn(3)) {
       const activity = dice.pick(instance.stored.activities);
       const { path } = activity.input as { path: string };
-      const [kind, value] = reportOf(path, rules < 4 ? 0 : dice.between(0, 11));
+      const [kind, value] = reportOf(path, level < 4 ? 0 : dice.between(0, 11));
       world.running.get(path)!.report(kind, value);
       // A promise reports in a microtask.
       await Promise.resolve();
@@ -194,15 +194,15 @@ export async function compareWithXState(
 }
 
 export async function playCharts(dice: Dice): Promise<void> {
-  const [warn, rules] = [
+  const [warn, level] = [
     Reflect.get(console, 'warn'),
     dice.pick([2, 4, 7, newestSemantics, newestSemantics, newestSemantics]),
   ];
-  const values = rules === newestSemantics && dice.oneIn(2) ? drawValueChart(dice) : undefined;
-  const deep = rules >= 7 && dice.oneIn(3) ? drawDeepChart(dice) : undefined;
+  const values = level === newestSemantics && dice.oneIn(2) ? drawValueChart(dice) : undefined;
+  const deep = level >= 7 && dice.oneIn(3) ? drawDeepChart(dice) : undefined;
   const family = (values ?? deep) ? [] : dice.sample(chartFamily);
   const build = (world: World): AnyStateMachine => {
-    if (rules >= 4) return values?.(world) ?? deep ?? buildMachine(family, world);
+    if (level >= 4) return values?.(world) ?? deep ?? buildMachine(family, world);
     const {
       config,
       implementations: { actors, delays },
@@ -215,7 +215,7 @@ export async function playCharts(dice: Dice): Promise<void> {
   // XState warns of events for stopped actors.
   console.warn = () => {};
   try {
-    await compareWithXState(dice, build, rules);
+    await compareWithXState(dice, build, level);
   } finally {
     console.warn = warn;
   }

@@ -32,7 +32,7 @@ import {
 } from '../../model/packing/packedState.js';
 import { type Delivery, unpackActivityInput } from '../../model/stepResult.js';
 import { replicate } from '../../replicate.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';
 import { instance as childInstance } from '../messages/instanceLogic.js';
 import { reply } from '../messages/reply.js';
@@ -44,8 +44,8 @@ import { LargeStates } from './largeStates.js';
 
 const machineOf = (config: object, actors: object = {}) =>
   createMachine(config as never, { actors } as never);
-const instanceOf = (config: object, actors?: object, rules?: number) =>
-  new DraftedInstance(releaseOf(machineOf(config, actors)), rules);
+const instanceOf = (config: object, actors?: object, level?: number) =>
+  new DraftedInstance(versionCodeOf(machineOf(config, actors)), level);
 const go = { type: 'go' };
 
 it('children, with their timers and activities, survive the loss of the leader', slow, async () => {
@@ -173,9 +173,9 @@ describe('the state of an instance', () => {
   });
 });
 
-it.each([2, 4])('under rules %i, a step tells whether a transition took the event', (rules) => {
+it.each([2, 4])('under rules %i, a step tells whether a transition took the event', (level) => {
   const on = { quiet: {}, guarded: { guard: () => false }, go: { actions: assign({ n: 1 }) } };
-  const instance = instanceOf({ on }, {}, rules);
+  const instance = instanceOf({ on }, {}, level);
   const types = ['quiet', 'guarded', 'go', 'unknown'];
   expect(types.map((type) => instance.send({ type }).handled)).toEqual([true, false, true, false]);
 });
@@ -278,7 +278,7 @@ describe('a child whose chart was edited', () => {
     const instance = instanceOf(config, {
       child: machineOf({ initial: 'old', states: { old }, output: () => output }),
     });
-    instance.release = releaseOf(machineOf(config, actors));
+    instance.versionCode = versionCodeOf(machineOf(config, actors));
     return instance;
   }
 
@@ -544,7 +544,7 @@ it('custom logic is stored in its persisted form, also if a named action spawns 
     config as never,
     { actions: { start: spawnChild(logic, { id: 'c' }) } } as never,
   );
-  expect(new DraftedInstance(releaseOf(machine)).send(go).state.actors).toMatchObject([
+  expect(new DraftedInstance(versionCodeOf(machine)).send(go).state.actors).toMatchObject([
     { snapshot: { context: 'ab' } },
   ]);
 });
@@ -632,7 +632,7 @@ it('an ended child keeps its output if its name now stands for an activity', () 
   };
   const child = machineOf({ initial: 'end', states: { end: { type: 'final' } }, output: 7 });
   const instance = instanceOf(config, { child });
-  instance.release = releaseOf(machineOf(config, { child: activity(async () => {}) }));
+  instance.versionCode = versionCodeOf(machineOf(config, { child: activity(async () => {}) }));
   instance.send(go);
   expect(instance.snapshot.context.ref.getSnapshot().output).toBe(7);
 });
@@ -661,11 +661,13 @@ it.each([true, false])(
 
 it('an eventless transition outside any region makes no order matter', () => {
   const machine = machineOf({ initial: 'a', states: { a: { always: 'b' }, b: {} } });
-  expect(releaseOf(machine).machines.get('m')!.chart.isOrderSensitive).toBe(false);
+  expect(versionCodeOf(machine).machines.get('m')!.chart.isOrderSensitive).toBe(false);
 });
 
 it.each(['gone', 'work'])('there is no activity below %s, which is no machine', (parent) => {
-  const hosted = releaseOf(machineOf({}, { work: activity(async () => {}) })).machines.get('m')!;
+  const hosted = versionCodeOf(machineOf({}, { work: activity(async () => {}) })).machines.get(
+    'm',
+  )!;
   expect(hosted.activityLogic(JSON.stringify([parent, 'work']))).toBeUndefined();
 });
 
@@ -679,9 +681,9 @@ it('an ignored event leaves an activity of rules 2 as it is', () => {
 it('a large state of an earlier version is migrated before its step', () => {
   const config = { context: { n: 0, text: 'x'.repeat(20_000) }, on: { go: { actions: counting } } };
   const instance = instanceOf(config);
-  const release = releaseOf(machineOf(config), 2, (old) => ({ ...old, context: { n: 7 } }));
+  const versionCode = versionCodeOf(machineOf(config), 2, (old) => ({ ...old, context: { n: 7 } }));
   const options = { ...instance.options(), largeStates: new LargeStates() };
-  expect(stepDraft(release, instance.stored, { event: go }, options).state.context).toEqual({
+  expect(stepDraft(versionCode, instance.stored, { event: go }, options).state.context).toEqual({
     n: 8,
   });
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createMachine, enqueueActions, raise, sendTo } from 'xstate';
 import { parseState } from '../../model/packing/packedState.js';
 import { replicate } from '../../replicate.js';
-import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 
 const end = { type: 'end' };
@@ -18,7 +18,7 @@ function machineOf(waiting: object, grace: unknown) {
 }
 
 function stateAfter(waiting: object, grace: unknown, checksDelays = true): unknown {
-  const hosted = releaseOf(machineOf(waiting, grace)).machines.get('m')!;
+  const hosted = versionCodeOf(machineOf(waiting, grace)).machines.get('m')!;
   const context = { at: 0, seed: 0, checksDelays };
   return hosted.step(hosted.begin('k', context).state, { type: 'go' }, context)!.state.value;
 }

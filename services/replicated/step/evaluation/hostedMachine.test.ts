@@ -17,7 +17,7 @@ import {
 import { slow } from '../../../../testSupport/sampling.js';
 import { stepSemanticsOf } from '../../log/stepSemanticsOf.js';
 import type { PackedState } from '../../model/packing/packedState.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { HostedMachine } from './hostedMachine.js';
 
 /** Uses a sample of every XState statechart feature. */
@@ -296,7 +296,7 @@ describe('an instance behaves like an XState actor', () => {
   )('with %s', (_, config) => {
     const [clock, chart] = [new SimulatedClock(), machineOf(config, { failing })];
     const plain = createActor(chart, { clock, id: 'k' }).start();
-    const instance = new DraftedInstance(releaseOf(chart));
+    const instance = new DraftedInstance(versionCodeOf(chart));
     for (let n = 0; n < 2 && plain.getSnapshot().status === 'active'; n++) {
       const isHandled = plain.getSnapshot().can(go);
       plain.send(go);

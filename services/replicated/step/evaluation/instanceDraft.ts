@@ -20,7 +20,7 @@ import type {
 } from '../../model/stepResult.js';
 import type { StepContext } from '../../sandbox/stepContext.js';
 import { inactiveInstanceError } from '../failure.js';
-import { type MachineRelease, versionedStateOf } from '../machineVersions.js';
+import { type VersionCode, versionedStateOf } from '../machineVersions.js';
 import { type EncodedResult, type LargeStates } from './largeStates.js';
 import type { StepSemantics } from './stepSemantics.js';
 
@@ -41,7 +41,7 @@ export interface DraftOptions {
  * a child instance is given its `origin`.
  */
 export function beginDraft(
-  release: MachineRelease,
+  versionCode: VersionCode,
   address: string,
   input: { readonly value: unknown } | undefined,
   options: DraftOptions,
@@ -49,11 +49,11 @@ export function beginDraft(
 ): ComputedDraft {
   const { machine, key } = parseAddress(address);
   const { countsInvocations, keepsValues } = options.semantics;
-  const runner = options.semantics.runnerOf(release.machines.get(machine)!);
+  const runner = options.semantics.runnerOf(versionCode.machines.get(machine)!);
   const creation = { countsInvocations, keepsValues, origin };
   const result = runner.begin(key, options.stepContext, input, creation);
-  const base = { address, text: '', timers: [], activities: [], release: release.version };
-  return applyStep(base, result, release, options);
+  const base = { address, text: '', timers: [], activities: [], release: versionCode.version };
+  return applyStep(base, result, versionCode, options);
 }
 
 /**
@@ -62,7 +62,7 @@ export function beginDraft(
  * the event is rejected.
  */
 export function stepDraft(
-  release: MachineRelease,
+  versionCode: VersionCode,
   base: DraftBase,
   delivery: Delivery,
   options: DraftOptions,
@@ -70,7 +70,7 @@ export function stepDraft(
   const { stepContext, semantics, largeStates } = options;
   const { address, text, timers, activities } = base;
   const { machine, key } = parseAddress(address);
-  const hosted = release.machines.get(machine);
+  const hosted = versionCode.machines.get(machine);
   // A finished instance may outlive its machine.
   const runner = (hosted && semantics.runnerOf(hosted))!;
   const from = (state: PackedState): StepBase => {
@@ -78,14 +78,14 @@ export function stepDraft(
     const { recordsWork, countsInvocations, keepsValues } = semantics;
     return { key, state, timers, activities, recordsWork, countsInvocations, keepsValues };
   };
-  const isCached = text.length >= semantics.cachedLengthMin && base.release === release.version;
+  const isCached = text.length >= semantics.cachedLengthMin && base.release === versionCode.version;
   let result: EncodedResult;
   if (isCached && largeStates !== undefined) {
     result = largeStates.step(address, text, semantics.keepsValues, (state) =>
       runner.deliver(from(state), semantics.copy(delivery), stepContext),
     );
   } else {
-    const state = semantics.migrateForStep(release, versionedStateOf(base), stepContext);
+    const state = semantics.migrateForStep(versionCode, versionedStateOf(base), stepContext);
     result = runner.deliver(from(state), semantics.copy(delivery), stepContext);
   }
   semantics.assertStorable(result.state);
@@ -94,7 +94,7 @@ export function stepDraft(
     if (next !== text && valuesOf(next) !== valuesOf(text))
       result = { ...result, isChanged: true, text: next };
   }
-  return applyStep(base, result, release, options);
+  return applyStep(base, result, versionCode, options);
 }
 
 /** The rest of a state's text may differ only because an earlier release has written it. */
@@ -120,7 +120,7 @@ export function joinDrafts(first: Draft, second: Draft): Draft {
 export function applyStep(
   base: DraftBase,
   result: EncodedResult,
-  release: MachineRelease,
+  versionCode: VersionCode,
   options: DraftOptions,
 ): ComputedDraft {
   const { state, isChanged, handled, emitted, effects, activityEvents } = result;
@@ -131,7 +131,7 @@ export function applyStep(
     text: isChanged ? stringifyState(state, encode(result, options.semantics)) : base.text,
     timers,
     activities,
-    release: isChanged ? release.version : base.release,
+    release: isChanged ? versionCode.version : base.release,
     state,
     lastNumber,
     isChanged,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, createMachine, enqueueActions, spawnChild } from 'xstate';
 import { createTestCluster } from '../../../../testing/cluster/createTestCluster.js';
 import { replicate } from '../../replicate.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';
 import { upgradeDraft } from '../adapting/adaptInstance.js';
 import { instance } from '../messages/instanceLogic.js';
@@ -10,8 +10,8 @@ import { reply } from '../messages/reply.js';
 
 const machineOf = (config: object, actors: object = {}) =>
   createMachine(config as never, { actors } as never);
-const instanceOf = (config: object, actors?: object, rules?: number) =>
-  new DraftedInstance(releaseOf(machineOf(config, actors)), rules);
+const instanceOf = (config: object, actors?: object, level?: number) =>
+  new DraftedInstance(versionCodeOf(machineOf(config, actors)), level);
 const go = { type: 'go' };
 const work = activity(async () => 0);
 
@@ -56,9 +56,12 @@ describe('shared objects', () => {
   function deployed(convert: ((context: any) => object) | undefined) {
     const queue = instanceOf(config);
     const migrate = convert && ((old: any) => ({ ...old, context: convert(old.context) }));
-    const change = { previous: queue.release, release: releaseOf(machineOf(config), 2, migrate) };
+    const change = {
+      previous: queue.versionCode,
+      versionCode: versionCodeOf(machineOf(config), 2, migrate),
+    };
     queue.store(upgradeDraft(change as never, queue.stored, queue.options()));
-    queue.release = change.release;
+    queue.versionCode = change.versionCode;
     return queue;
   }
 

@@ -5,7 +5,7 @@ import { encodeTree, materialize } from '../../model/packing/sharedState.js';
 import { createInstance } from '../../model/state/instance.js';
 import { DraftedInstance } from '../../testSupport/drafts.fixture.js';
 import { stepDraft } from './instanceDraft.js';
-import { changes, compareWithCache, lines, release } from './largeStates.fuzz.js';
+import { changes, compareWithCache, lines, versionCode } from './largeStates.fuzz.js';
 import { LargeStates } from './largeStates.js';
 
 describe('a large state', () => {
@@ -24,20 +24,21 @@ describe('a large state', () => {
     };
     for (const name of ['count', 'replace', 'append', 'remove', 'select'])
       expect(encodedLengthOf(name), name).toBeLessThan(200);
-    const instance = new DraftedInstance(release);
+    const instance = new DraftedInstance(versionCode);
     const options = { ...instance.options(), largeStates: new LargeStates() };
-    const step = () => stepDraft(release, instance.stored, { event: { type: 'tell' } }, options);
+    const step = () =>
+      stepDraft(versionCode, instance.stored, { event: { type: 'tell' } }, options);
     expect([step(), step()].map(({ state }) => 'toJSON' in state)).toEqual([false, true]);
   });
 
   it('has a digest that depends on every character, and the old one in an old log', () => {
     const fields = { address: 'm/k', version: 1, timers: [], activities: [], release: 1 };
     const digestOf = (text: string) => JSON.stringify(createInstance({ ...fields, text }).digest);
-    const { text } = new DraftedInstance(release).stored;
+    const { text } = new DraftedInstance(versionCode).stored;
     const positions = [0, 1, 2, 3, 16_383, 16_384, text.length - 2];
     const edited = positions.map((at) => `${text.slice(0, at)}é${text.slice(at + 1)}`);
     expect(new Set([text, ...edited].map(digestOf)).size).toBe(positions.length + 1);
-    expect(new DraftedInstance(release, 4).stored.text).toBe(text.trimEnd());
+    expect(new DraftedInstance(versionCode, 4).stored.text).toBe(text.trimEnd());
   });
 
   it('is encoded in a result as if it had been parsed', () => {

@@ -3,7 +3,7 @@ import { assign, createMachine, emit, enqueueActions, raise } from 'xstate';
 import { Dice } from '../../../../testSupport/runs/dice.js';
 import { checkEqual } from '../../../../testSupport/runs/programChecks.js';
 import { type Draft } from '../../model/stepResult.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { stepDraft } from './instanceDraft.js';
 import { LargeStates } from './largeStates.js';
 
@@ -84,7 +84,7 @@ const ledger = createMachine({
     },
   },
 } as any);
-export const release = releaseOf(ledger);
+export const versionCode = versionCodeOf(ledger);
 
 function outcomeOf(step: () => Draft): { draft: Draft | undefined; seen: unknown } {
   try {
@@ -100,13 +100,13 @@ function outcomeOf(step: () => Draft): { draft: Draft | undefined; seen: unknown
 export function compareWithCache(
   events: readonly { type: string; name: string; n: number }[],
 ): void {
-  const [start, largeStates] = [new DraftedInstance(release), new LargeStates()];
+  const [start, largeStates] = [new DraftedInstance(versionCode), new LargeStates()];
   let base = start.stored;
   for (const event of [{ type: 'change', name: 'count', n: 0 }, ...events]) {
     const options = start.options();
-    const plain = outcomeOf(() => stepDraft(release, base, { event }, options));
+    const plain = outcomeOf(() => stepDraft(versionCode, base, { event }, options));
     const cached = outcomeOf(() =>
-      stepDraft(release, base, { event }, { ...options, largeStates }),
+      stepDraft(versionCode, base, { event }, { ...options, largeStates }),
     );
     checkEqual(
       `the result of ${event.name}`,

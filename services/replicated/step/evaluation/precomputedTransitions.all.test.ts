@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { assign, createActor, createMachine, fromTransition } from 'xstate';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 
 const ids = ['m', 'a', 'a1', 'a2', 'b', 'b1', 'b11', 'b12', 'b2', 'c', 'end'];
 const transition = fc.record({
@@ -72,8 +72,8 @@ it('planned transitions run the actions and invocations that XState runs, in its
       { actions, actors: { child } } as never,
     );
     const plain = createActor(machine).start();
-    const instance = new DraftedInstance(releaseOf(machine));
-    const slowPath = vi.spyOn(instance.release.machines.get('m')!.chart.machine, 'transition');
+    const instance = new DraftedInstance(versionCodeOf(machine));
+    const slowPath = vi.spyOn(instance.versionCode.machines.get('m')!.chart.machine, 'transition');
     expect(summaryOf(instance.snapshot)).toEqual(summaryOf(plain.getSnapshot()));
     for (const type of types) {
       if (plain.getSnapshot().status === 'done') break;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { assign, createActor, createMachine, raise } from 'xstate';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { hostLogic } from './hostedLogic.js';
 
 const count = assign(({ context }: any) => ({ n: context.n + 1 }));
@@ -33,13 +33,13 @@ it.each<[string, boolean, object]>([
   const config = { context: { n: 0 }, initial: 'a', states: { a, b } };
   const output = ({ event }: any) => event.output;
   const machine = createMachine({ ...config, output } as never, implementations as never);
-  const release = releaseOf(machine);
-  const { chart } = release.machines.get('m')!;
+  const versionCode = versionCodeOf(machine);
+  const { chart } = versionCode.machines.get('m')!;
   const slowPaths = [
     vi.spyOn(chart.machine, 'getInitialSnapshot'),
     vi.spyOn(chart.machine, 'transition'),
   ];
-  const [plain, instance] = [createActor(machine).start(), new DraftedInstance(release)];
+  const [plain, instance] = [createActor(machine).start(), new DraftedInstance(versionCode)];
   plain.send({ type: 'go' });
   const expected = viewOf(plain.getSnapshot());
   plain.stop();

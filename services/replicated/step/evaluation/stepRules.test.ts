@@ -9,7 +9,7 @@ import {
   overrideLimits,
 } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
-import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';
 import { instance } from '../messages/instanceLogic.js';
 import { HostedMachine } from './hostedMachine.js';
@@ -45,21 +45,21 @@ const children = {
 
 const semanticsLevels = [1, 2, 4, 5, 7, 8, 9, newestSemantics];
 /** The versions of the semantics that have systems of actors. */
-const systemRules = semanticsLevels.slice(2);
+const systemLevels = semanticsLevels.slice(2);
 
 describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
   /** Returns those of `versions` that reject the action. */
   function rejecting(versions: number[], action: Action, count = 1): number[] {
     const actions = enqueueActions((args) => void action(args, count));
     const entry = moment === 'its start' ? actions : [];
-    const actors = { work: activity(async () => {}), ...(versions === systemRules && children) };
+    const actors = { work: activity(async () => {}), ...(versions === systemLevels && children) };
     const config = { context: {}, entry, on: { act: { actions }, note: {} } };
-    return versions.filter((rules) => {
+    return versions.filter((level) => {
       const machine = createMachine(config as never, { actors });
       const hosted = new HostedMachine({ name: 'm', machine, input: () => 0, traps: true });
-      const release = { ...releaseOf(machine), machines: new Map([['m', hosted]]) };
+      const versionCode = { ...versionCodeOf(machine), machines: new Map([['m', hosted]]) };
       const error = thrownBy(() => {
-        const drafted = new DraftedInstance(release, rules);
+        const drafted = new DraftedInstance(versionCode, level);
         drafted.send(note);
         if (moment === 'an event') drafted.send({ type: 'act' });
       });
@@ -80,17 +80,17 @@ describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
       semanticsLevels,
       ({ enqueue }, count) => enqueue.emit({ ...note, n: BigInt('1'.repeat(count)) }),
     ],
-    ['activitiesPerInstanceMax', systemRules, spawning('work')],
-    ['actorsMax', systemRules, spawning('reducer')],
-    ['depthMax', systemRules, ({ enqueue }, input) => enqueue.spawnChild('nest', { input })],
-    ['keyLengthMax', systemRules, ({ enqueue }, input) => enqueue.spawnChild('link', { input })],
+    ['activitiesPerInstanceMax', systemLevels, spawning('work')],
+    ['actorsMax', systemLevels, spawning('reducer')],
+    ['depthMax', systemLevels, ({ enqueue }, input) => enqueue.spawnChild('nest', { input })],
+    ['keyLengthMax', systemLevels, ({ enqueue }, input) => enqueue.spawnChild('link', { input })],
   ])('may reach %s, but not exceed it', (limit, versions, action) => {
     onTestFinished(overrideLimits({ [limit]: 3 }));
     expect([3, 4].map((count) => rejecting(versions, action, count))).toEqual([[], versions]);
   });
 
   it.each<[string, number[], Action]>([
-    ['spawn a callback', systemRules, spawning('callback')],
+    ['spawn a callback', systemLevels, spawning('callback')],
     ['spawn unknown logic', semanticsLevels, spawning(fromTransition((state) => state, 1))],
     ['run a side effect', semanticsLevels, ({ enqueue }) => enqueue(() => {})],
     ['run a missing action', semanticsLevels, ({ enqueue }) => enqueue('missing')],
@@ -104,7 +104,7 @@ describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
     ],
     [
       'store a symbol in a child',
-      systemRules,
+      systemLevels,
       ({ enqueue }) => enqueue.spawnChild('keeper', { input: Symbol('no data') }),
     ],
   ])('may not %s', (_, versions, action) => {

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, fromTransition, sendTo } from 'xstate';
-import { encodeRelease } from '../../model/semanticsVersions.js';
+import { encodeVersions } from '../../model/semanticsVersions.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { messageType, sendToInstance } from './sendToInstance.js';
 
@@ -77,7 +77,7 @@ describe('a rejected message', () => {
 
   it('goes to the root in a log of feature level 4, and is not returned if unhandled', () => {
     const log = new InstancesLog(root);
-    log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: 4 }) });
+    log.apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: 4 }) });
     log.send({ type: 'tell', id: 'listener' } as never);
     log.send({ type: 'ask' });
     expect(returnedIn(log)).toEqual({ root: ['throw threw'] });

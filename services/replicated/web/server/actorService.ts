@@ -21,9 +21,9 @@ import {
   forbidsCreation,
   type InstanceQuery,
   type Rejected,
-  type ReleaseTag,
   type SendCommand,
   type SendResult,
+  type VersionTag,
 } from '../../model/state/instanceCommand.js';
 import { activeTrace } from '../../model/tracing.js';
 import type { Replicated } from '../../replicate.js';
@@ -53,7 +53,7 @@ export interface InstanceHandle {
   readonly access: InstanceAccess;
   /** Reads the instance linearizably. Later calls return the cached result. */
   readonly find: () => Promise<AnyMachineSnapshot | undefined>;
-  resolve(state: PackedState | undefined, tag: ReleaseTag): AnyMachineSnapshot | undefined;
+  resolve(state: PackedState | undefined, tag: VersionTag): AnyMachineSnapshot | undefined;
 }
 
 /** The timeout of a read, in ms. It leaves time for an election. */
@@ -201,13 +201,13 @@ export class ActorService {
     machine: string,
     payloads: Pick<SendCommand, 'events' | 'start'>,
   ): SenderVersion {
-    const release = this.#machines.release;
-    const own = senderVersionOf(release, machine, payloads);
-    if (version === release.version) return own;
+    const versionCode = this.#machines.versionCode;
+    const own = senderVersionOf(versionCode, machine, payloads);
+    if (version === versionCode.version) return own;
     return {
       ...own,
       isUnversioned: true,
-      ...(version > release.version && { releaseMin: version }),
+      ...(version > versionCode.version && { releaseMin: version }),
     };
   }
 

@@ -378,7 +378,7 @@ describe('the events of a request', () => {
   async function sendEvents(types: string[], response: object, failing?: string) {
     const authorize = async ({ action, event }: any) =>
       action === failing ? Promise.reject(outage) : event?.type !== 'no';
-    const machines = { actor: () => ({}), storedNameOf: String, release: { version: 1 } };
+    const machines = { actor: () => ({}), storedNameOf: String, versionCode: { version: 1 } };
     const service = new ActorService(
       machines as never,
       {

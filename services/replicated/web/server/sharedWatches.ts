@@ -55,7 +55,7 @@ export class SharedWatches {
         // If changes were dropped, watch again from the poll's own, later position. The server may
         // still have the changes after that one.
         if (!('changes' in response)) return after === watch.after ? done(outcome) : join(after);
-        const changes = response.changes.filter(({ version }) => version > after);
+        const changes = response.changes.filter(({ version: revision }) => revision > after);
         if (changes.length > 0) done({ changes: { ...response, changes } });
         else join(Math.max(after, response.version));
       });

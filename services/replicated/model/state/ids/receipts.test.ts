@@ -258,8 +258,8 @@ it('expiry frees the buffers of a queue, except in a view', () => {
 });
 
 describe('the task that expires ids', () => {
-  function lead(ageMs: number, leastFreeBytes = 1e9, rules?: number) {
-    const [store, leader] = [emptyStore(rules), scriptedLeader()];
+  function lead(ageMs: number, leastFreeBytes = 1e9, level?: number) {
+    const [store, leader] = [emptyStore(level), scriptedLeader()];
     const memory = { usedBytes: 200, leastFreeBytes };
     for (const id of 'ab') store.receipts.add(receiptOf(id));
     leader.clock.wallAheadMs = ageMs;

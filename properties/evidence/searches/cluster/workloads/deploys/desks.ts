@@ -252,7 +252,7 @@ class DeployRun {
   }
 
   #isActive({ number }: Edition, group: string): boolean {
-    const { id } = chartSetOf(definitionOf(this.#code[number]!).releases.newest);
+    const { id } = chartSetOf(definitionOf(this.#code[number]!).codeVersions.newest);
     return id === this.#cluster.storeOf(group).charts?.packed.active.id;
   }
 

@@ -16,7 +16,7 @@ export interface IndexedStore {
 
 const entryBytes = 56;
 
-export class VersionIndex {
+export class RevisionIndex {
   bytes = 0;
   readonly #prefix: string;
   readonly #store: IndexedStore;
@@ -37,9 +37,9 @@ export class VersionIndex {
       if (this.#lists.has(shard)) continue;
       if (count >= countMax) return false;
       const entries: IndexEntry[] = [];
-      for (const { address, version } of this.#store.table.instancesOfShard(shard)) {
+      for (const { address, version: revision } of this.#store.table.instancesOfShard(shard)) {
         count++;
-        if (address.startsWith(this.#prefix)) entries.push({ address, version });
+        if (address.startsWith(this.#prefix)) entries.push({ address, version: revision });
       }
       entries.sort((a, b) => a.version - b.version);
       this.#set(shard, entries);
@@ -52,20 +52,20 @@ export class VersionIndex {
   }
 
   /** Returns undefined if the entry is outdated. */
-  instanceOf({ address, version }: IndexEntry): Instance | undefined {
+  instanceOf({ address, version: revision }: IndexEntry): Instance | undefined {
     const instance = this.#store.get(address);
-    return instance?.version === version ? instance : undefined;
+    return instance?.version === revision ? instance : undefined;
   }
 
-  add({ address, version }: Instance): void {
+  add({ address, version: revision }: Instance): void {
     const shard = shardOfAddress(address);
     const list = this.#lists.get(shard);
     if (list === undefined) return;
     const { entries, lengthMax } = list;
     // The claims of one log entry reserve their versions, and may be stored in another order.
-    entries.splice(entries.findLastIndex((it) => it.version < version) + 1, 0, {
+    entries.splice(entries.findLastIndex((it) => it.version < revision) + 1, 0, {
       address,
-      version,
+      version: revision,
     });
     this.bytes += entryBytes;
     if (entries.length <= lengthMax) return;
