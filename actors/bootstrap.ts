@@ -16,6 +16,7 @@ import { type Random, systemRandom } from './basics/random.js';
 import { RaftError } from './raftError.js';
 import type { LogStore, Recovered } from './store/logStore.js';
 import { crc32 } from './wire/crc32.js';
+import { encoder } from './wire/utf8.js';
 
 /** The store to initialize, and the identity to give it. */
 export interface JoinOptions {
@@ -171,7 +172,7 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
   const escapedIds = servers.map((id) => id.replaceAll('%', '%25').replaceAll(',', '%2C'));
   const joinedIds = escapedIds.sort().join(',');
   if (joinedIds.length <= fingerprintLengthMax) return joinedIds;
-  const checksum = crc32(new TextEncoder().encode(joinedIds)).toString(16);
+  const checksum = crc32(encoder.encode(joinedIds)).toString(16);
   return `${joinedIds.slice(0, fingerprintLengthMax)}... (${checksum})`;
 }
 

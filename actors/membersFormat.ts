@@ -4,6 +4,7 @@ import { isRecord } from '../machines/basics/arrays.js';
 import type { ServerId } from '../machines/state/entry.js';
 import type { MemberStatus, Status } from './observing/status.js';
 import type { VersionStatus } from './versionStatus.js';
+import { decoder, encoder } from './wire/utf8.js';
 
 /** Additions, removals and address changes that are applied together to the current members. */
 export interface MembersChange {
@@ -77,13 +78,13 @@ export function encodeLeadershipPoll(
   isWitness: boolean,
 ): Uint8Array {
   const mark = String.fromCodePoint(isWitness ? witnessPollMark : ownPollMark);
-  return new TextEncoder().encode(mark + (known === undefined ? '' : leadershipTag(known)));
+  return encoder.encode(mark + (known === undefined ? '' : leadershipTag(known)));
 }
 
 /** Returns the tag of the leadership that a poll knows, or undefined for any other payload. */
 export function decodeLeadershipPoll(bytes: Uint8Array): string | undefined {
   const isPoll = bytes[0] === ownPollMark || isWitnessPoll(bytes);
-  return isPoll ? new TextDecoder().decode(bytes.subarray(1)) : undefined;
+  return isPoll ? decoder.decode(bytes.subarray(1)) : undefined;
 }
 
 export function isWitnessPoll(bytes: Uint8Array): boolean {
@@ -100,7 +101,7 @@ export interface ViewUrl {
 const viewUrlBytesMax = 1_024;
 
 export function encodeViewUrl(sender: ViewUrl): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(sender));
+  return encoder.encode(JSON.stringify(sender));
 }
 
 /** Decodes the untrusted payload of a `members` request. Returns undefined for any other one. */
@@ -111,7 +112,7 @@ export function decodeViewUrl(bytes: Uint8Array): ViewUrl | undefined {
 }
 
 export function encodeReport(report: MembersReport): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(report));
+  return encoder.encode(JSON.stringify(report));
 }
 
 /** The inverse of {@link encodeReport}. Throws a RangeError for invalid input. */
@@ -123,7 +124,7 @@ export function decodeReport(bytes: Uint8Array): MembersReport {
 }
 
 export function encodeChange(change: MembersChange): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(change));
+  return encoder.encode(JSON.stringify(change));
 }
 
 /** Decodes an untrusted membership change. Returns a one-line error message if it is invalid. */
@@ -135,7 +136,7 @@ export function decodeChange(bytes: Uint8Array): MembersChange | string {
 
 function parseJson(bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(new TextDecoder().decode(bytes));
+    return JSON.parse(decoder.decode(bytes));
   } catch {
     return undefined;
   }

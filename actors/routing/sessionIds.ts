@@ -10,8 +10,10 @@
  * Limit: the offset derives from the cluster's fingerprint, since each server is restored on its
  * own. Two restores of one backup with the same name and addresses have the same offset.
  */
+
 import { restoreTagOf } from '../bootstrap.js';
 import { crc32 } from '../wire/crc32.js';
+import { encoder } from '../wire/utf8.js';
 
 /** No log reaches this index. */
 const noSuchSession = Number.MAX_SAFE_INTEGER;
@@ -43,7 +45,7 @@ export class SessionIds {
     if (fingerprint === this.#fingerprint) return this.#offset;
     const tag = restoreTagOf(fingerprint);
     this.#fingerprint = fingerprint;
-    this.#offset = tag === undefined ? 0 : 2 ** 52 + crc32(new TextEncoder().encode(tag)) * 2 ** 19;
+    this.#offset = tag === undefined ? 0 : 2 ** 52 + crc32(encoder.encode(tag)) * 2 ** 19;
     return this.#offset;
   }
 }

@@ -4,6 +4,7 @@
  * messages are lost.
  */
 
+import { decoder, encoder } from '../../actors/wire/utf8.js';
 import { commandFromFields, encodeCommand } from '../platform/redis/protocol/commandEncoding.js';
 import { type Reply, replyType } from '../platform/redis/protocol/reply.js';
 import { operation } from './store/kvCommand.js';
@@ -25,7 +26,6 @@ export class KvError extends Error {
   }
 }
 
-const encoder = new TextEncoder();
 /** Decoder options that reject invalid UTF-8 and keep a leading U+FEFF. */
 const strictDecoding = { fatal: true, ignoreBOM: true };
 
@@ -75,7 +75,7 @@ export class Clerk {
 
 function throwIfError(reply: Reply): Reply {
   if (reply[0] !== replyType.error) return reply;
-  throw new KvError(new TextDecoder().decode(reply.subarray(1)));
+  throw new KvError(decoder.decode(reply.subarray(1)));
 }
 
 function decodeValue(key: string, bytes: Uint8Array): string {

@@ -3,7 +3,9 @@
  * folder with an identity therefore always has a log. A folder without an identity has never been
  * used by a server, so it can safely be bootstrapped again.
  */
+
 import type { Entry } from '../../../machines/state/entry.js';
+import { encoder } from '../../wire/utf8.js';
 import type { Disk, Done } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import { isZero } from '../sectors.js';
@@ -75,7 +77,6 @@ export function bootstrapWal(options: WalBootstrapOptions, done: BootstrapCallba
 }
 
 function validateIdentity({ clusterId, storeId }: Identity): string | undefined {
-  const encoder = new TextEncoder();
   const isTooLong = [clusterId, storeId].some((id) => encoder.encode(id).length > idBytesMax);
   return isTooLong
     ? `cluster id and store id have at most ${idBytesMax} bytes; choose shorter ones`

@@ -7,7 +7,9 @@
  * log. Version 3 is written once an entry is skipped, which older releases would apply. It adds the
  * fields `skipped` and `membersChanged`.
  */
+
 import { crc32 } from '../../wire/crc32.js';
+import { decoder, encoder } from '../../wire/utf8.js';
 import { type Disk, isOutOfSpace } from '../disk.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
 import { replaceServerRemedy } from '../recoveryAdvice.js';
@@ -32,12 +34,12 @@ export function encodeIdentity(identity: Identity): Uint8Array {
     founding,
     ...(skipped && { formatVersion: formatVersions.skipped, membersChanged, skipped }),
   });
-  return new TextEncoder().encode(`${line}\n${checksum(line)}\n`);
+  return encoder.encode(`${line}\n${checksum(line)}\n`);
 }
 
 /** The inverse of {@link encodeIdentity}. Throws {@link StoreDamaged} or {@link FormatTooNew}. */
 export function decodeIdentity(file: string, bytes: Uint8Array): Identity {
-  const [line = '', storedChecksum] = new TextDecoder().decode(bytes).split('\n');
+  const [line = '', storedChecksum] = decoder.decode(bytes).split('\n');
   if (storedChecksum !== checksum(line)) {
     throw new StoreDamaged(file, 0, 'checksum mismatch', identityRemedy);
   }
@@ -57,7 +59,7 @@ export function decodeIdentity(file: string, bytes: Uint8Array): Identity {
 }
 
 function checksum(line: string): string {
-  return crc32(new TextEncoder().encode(line)).toString(16).padStart(8, '0');
+  return crc32(encoder.encode(line)).toString(16).padStart(8, '0');
 }
 
 /** The identity file of an open folder. A server changes only `membersChanged`. */

@@ -1,5 +1,7 @@
 /** Restricts unencrypted connections to loopback addresses by default, and checks client tokens. */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { encoder } from '../../wire/utf8.js';
 import { type Address, isLoopback } from '../address.js';
 import type { ClientTokenCheck } from '../handshake.js';
 import { tokenBytesMax } from '../handshakeFormat.js';
@@ -55,7 +57,7 @@ export function challengeSecretsOf(options: SecurityOptions): readonly string[] 
 /** Returns an error message if `token` has an invalid length. */
 export function validateToken(token: string | undefined): string | undefined {
   if (token === undefined) return undefined;
-  const byteCount = new TextEncoder().encode(token).length;
+  const byteCount = encoder.encode(token).length;
   if (byteCount > 0 && byteCount <= tokenBytesMax) return undefined;
   return `a token must have 1 to ${tokenBytesMax} bytes, but this one has ${byteCount}`;
 }

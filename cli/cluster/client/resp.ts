@@ -1,5 +1,7 @@
 /** The client's side of RESP2: encodes commands, and parses replies. */
+
 import { Buffer } from 'node:buffer';
+import { decoder } from '../../../actors/wire/utf8.js';
 
 export type RedisCommand = readonly (string | Uint8Array)[];
 
@@ -111,7 +113,7 @@ export class ReplyParser {
 
 /** Returns the text of a reply; empty for an array or null. */
 export function textOf(reply: RedisReply | undefined): string {
-  if (reply?.type === 'bytes') return new TextDecoder().decode(reply.bytes);
+  if (reply?.type === 'bytes') return decoder.decode(reply.bytes);
   return reply?.type === 'text' || reply?.type === 'error' ? reply.text : '';
 }
 

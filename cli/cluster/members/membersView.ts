@@ -8,6 +8,7 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
+import { decoder } from '../../../actors/wire/utf8.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
@@ -65,7 +66,7 @@ async function fetchViewFrom(
 }
 
 function parseJsonReply(reply: RedisReply): unknown {
-  return JSON.parse(reply.type === 'bytes' ? new TextDecoder().decode(reply.bytes) : '{}');
+  return JSON.parse(reply.type === 'bytes' ? decoder.decode(reply.bytes) : '{}');
 }
 
 /** Returns whether no change is in progress and the latest configuration is committed. */

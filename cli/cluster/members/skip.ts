@@ -19,6 +19,7 @@ import {
 } from '../../../actors/membership/skipEntry.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { nodeProgressNote } from '../../../actors/store/nodeProgressNote.js';
+import { decoder } from '../../../actors/wire/utf8.js';
 import { serversOf } from '../../../machines/state/configuration.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { groupNamed, readStoredGroups, type StoredGroup } from '../config/dataFolder.js';
@@ -128,6 +129,6 @@ function entryText(survey: FolderSurvey, index: number): string {
   const entry = entryAt(survey, index);
   if (entry === undefined) return `not received yet; this log ends with entry ${survey.last.index}`;
   const { term, kind, bytes } = entry;
-  const preview = oneLine(new TextDecoder().decode(bytes.subarray(0, previewBytes)));
+  const preview = oneLine(decoder.decode(bytes.subarray(0, previewBytes)));
   return `term ${term}, kind ${kind}, ${bytes.length} bytes: ${preview}`;
 }

@@ -5,6 +5,7 @@
 
 import { systemClock } from '../../../actors/time/clock.js';
 import { addressText, parseAddress } from '../../../actors/transport/address.js';
+import { decoder } from '../../../actors/wire/utf8.js';
 import { slotCount } from '../../../services/platform/redis/protocol/keySlot.js';
 import {
   AdminClient,
@@ -80,7 +81,7 @@ export async function withAdminClient<T>(
         ([reply]): AdminReply => {
           if (reply!.type === 'error') return { type: 'error', text: reply!.text };
           const bytes = reply!.type === 'bytes' ? reply!.bytes : undefined;
-          return { type: 'json', text: new TextDecoder().decode(bytes) };
+          return { type: 'json', text: decoder.decode(bytes) };
         },
         (error: Error): AdminReply => ({ type: 'silent', text: error.message }),
       )

@@ -3,6 +3,7 @@
  * such an element may be lost, so the check runs at the end, on keys of its own. Each client closes
  * its connection a few ms after the push that wakes it, while its pop may be in flight to the log.
  */
+import { decoder } from '../../../actors/wire/utf8.js';
 import type { AppliedInGroup, GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
 import { sendOnNewConnection } from './plainConnection.js';
@@ -30,8 +31,6 @@ interface Departure {
   closedMs: number;
   onPushApplied(): void;
 }
-
-const decoder = new TextDecoder();
 
 export class DepartingClients {
   readonly law: GroupsLaw;

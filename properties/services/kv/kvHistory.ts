@@ -14,6 +14,7 @@
  * - Pipelined requests on one slot must take effect in their order. The earlier request sets a mark
  *   that the later one needs.
  */
+import { encoder } from '../../../actors/wire/utf8.js';
 import { keySlot } from '../../../services/platform/redis/protocol/keySlot.js';
 import type { Linearization } from '../../../sim/analysis/linearization.js';
 import { checkLinearizable } from '../../../sim/linearizability/checkLinearizable.js';
@@ -371,8 +372,6 @@ function validateListing(operation: KvOperation, keys: readonly string[]): strin
   if (isValid) return undefined;
   return `${input} of client ${client} at ${called} ms returned ${JSON.stringify(output)}`;
 }
-
-const encoder = new TextEncoder();
 
 export function slotOfKey(key: string): number {
   return keySlot(encoder.encode(key));

@@ -1,5 +1,6 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
+import { decoder } from '../../../actors/wire/utf8.js';
 import { kvService } from '../../../services/kv/service/kvService.js';
 import { HostProcess } from '../../../services/platform/host/hostProcess.js';
 import type { CommandPort } from '../../../services/platform/redis/commandPort.js';
@@ -51,8 +52,6 @@ const deliveryPollMs = 1_000;
 const joinAtMs = 600;
 /** The delay from the end of the faults to the final reads if keys expire, in ms. */
 const expiryDelayMs = 1_500;
-
-const decoder = new TextDecoder();
 
 export interface KvWorkloadOptions {
   /** Patches the port of each process, so that some calls of its Redis front end fail. */

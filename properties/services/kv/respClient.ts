@@ -4,11 +4,10 @@
  * Large values stay short in schedules and histories: `<n>` stands for n filler bytes. Requests are
  * expanded when they are encoded, and replies are abbreviated when they are decoded.
  */
+import { decoder, encoder } from '../../../actors/wire/utf8.js';
 
 export type RespValue = string | number | null | { readonly error: string } | readonly RespValue[];
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 const filler = '~';
 const fillerNotation = /<(\d+)>/gu;
 

@@ -1,5 +1,7 @@
 /** Records the order in which the logs apply commands to each shard, as a history's witness. */
+
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { decoder } from '../../../actors/wire/utf8.js';
 import type { Shardable } from '../../../services/platform/sharding/shardable/shardable.js';
 import { jsonShardCodec } from '../../../services/platform/sharding/shards/shardCodec.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
@@ -8,8 +10,6 @@ import { CommitRecorder, transactionOf } from './commitRecorder.js';
 import type { MachineRequest } from './machineModel.js';
 
 type AnyMachine = Shardable<unknown, unknown, unknown, unknown>;
-
-const decoder = new TextDecoder();
 
 export class AppliedCommands {
   readonly witness: Witness<unknown, MachineRequest>;

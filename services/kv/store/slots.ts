@@ -3,6 +3,7 @@
  * finds the slots that a command touches, and encodes redirects.
  */
 
+import { decoder } from '../../../actors/wire/utf8.js';
 import {
   CommandReader,
   commandHeaderBytes,
@@ -173,7 +174,7 @@ const redirectPattern = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;
 /** Decodes a reply of `encodeRedirect`. Returns undefined for any other reply. */
 export function decodeRedirect(reply: Reply): ShardObjection | undefined {
   if (!mayBeRedirect(reply)) return undefined;
-  const text = new TextDecoder().decode(reply.subarray(1));
+  const text = decoder.decode(reply.subarray(1));
   const [, code, slot, to = ''] = redirectPattern.exec(text) ?? [];
   if (code === undefined) return undefined;
   return { why: code === 'MOVED' ? 'moved' : 'busy', shard: Number(slot), to };

@@ -30,6 +30,7 @@
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { encoder } from '../../../actors/wire/utf8.js';
 import type { RedisStatistics } from '../operations/monitoring/observation.js';
 import { AccessControl } from './access/accessControl.js';
 import { type AclUsers, usersWithPassword } from './access/aclFile.js';
@@ -295,7 +296,7 @@ class SocketSet {
 
   #reject(socket: ClientSocket): void {
     this.#connections.set(socket, undefined);
-    socket.write(new TextEncoder().encode('-ERR max number of clients reached\r\n'));
+    socket.write(encoder.encode('-ERR max number of clients reached\r\n'));
     this.#closeGracefully(socket);
   }
 

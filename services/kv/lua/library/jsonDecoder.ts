@@ -1,6 +1,7 @@
 /** Parses JSON as `cjson.decode` does, with the same syntax extensions and error messages. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { encoder } from '../../../../actors/wire/utf8.js';
 import { latin1 } from '../../../platform/redis/protocol/latin1.js';
 import { fail } from '../callStack.js';
 import { allocateString, charge, descend, meter, StringBuilder } from '../meter.js';
@@ -32,7 +33,6 @@ const escapes = new Map(
 const plainText = /[^"\\\0]*/y;
 const unicodeEscape = /\\u(?!d[89a-f])[\da-f]{4}|\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}/iy;
 const nonstandardNumber = /\+|-?(?:0[x\d]|inf|nan)/iy;
-const utf8 = new TextEncoder();
 
 export class JsonDecoder {
   #offset = 0;
@@ -167,6 +167,6 @@ export class JsonDecoder {
     if (end < 0 || sequence.includes('U')) return undefined;
     charge(100);
     this.#offset = end;
-    return latin1(utf8.encode(JSON.parse(`"${sequence}"`) as string));
+    return latin1(encoder.encode(JSON.parse(`"${sequence}"`) as string));
   }
 }

@@ -1,5 +1,7 @@
 /** Converts the responses of a server or native client into outcomes of the command port. */
+
 import type { ForwardAnswer } from '../../../../actors/transport/transport.js';
+import { decoder } from '../../../../actors/wire/utf8.js';
 import type { PortOutcome } from '../../redis/commandPort.js';
 import { errorReply, type Reply } from '../../redis/protocol/reply.js';
 
@@ -21,5 +23,5 @@ export function toPortOutcome(response: ForwardAnswer): PortOutcome {
 
 /** Returns the text of an error reply without the `ERR` prefix. */
 export function errorTextOf(reply: Reply): string {
-  return new TextDecoder().decode(reply.subarray(1)).replace(/^ERR /u, '');
+  return decoder.decode(reply.subarray(1)).replace(/^ERR /u, '');
 }

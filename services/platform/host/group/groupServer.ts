@@ -14,6 +14,7 @@ import { Router } from '../../../../actors/routing/router.js';
 import type { ServerActor } from '../../../../actors/serverActor.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport/transport.js';
 import type { VersionsByServer } from '../../../../actors/versionStatus.js';
+import { encoder } from '../../../../actors/wire/utf8.js';
 import type { ProposedEntry, ServerId } from '../../../../machines/state/entry.js';
 import { defaultSettings } from '../../../../machines/state/settings.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
@@ -334,19 +335,14 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
   }
 
   #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
-    this.#router.request(
-      requestOf('changeMembers', new TextEncoder().encode(change)),
-      (response) => {
-        if (response.type === 'done') return done(undefined, response.index);
-        if (response.type === 'threw') return done(response.message);
-        const isUnknown = response.type === 'unknown';
-        done(
-          isUnknown
-            ? `the change may or may not have started: ${response.reason}`
-            : response.reason,
-        );
-      },
-    );
+    this.#router.request(requestOf('changeMembers', encoder.encode(change)), (response) => {
+      if (response.type === 'done') return done(undefined, response.index);
+      if (response.type === 'threw') return done(response.message);
+      const isUnknown = response.type === 'unknown';
+      done(
+        isUnknown ? `the change may or may not have started: ${response.reason}` : response.reason,
+      );
+    });
   };
 
   /** Returns the state machine of the Raft server. The hooks run in the order of this list. */

@@ -21,6 +21,7 @@
 
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import type { ServerId } from '../../../../machines/state/entry.js';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { DataMemory } from '../../redis/commandPort.js';
@@ -305,9 +306,6 @@ export class MemoryLimit implements DataMemory, GroupHooks {
 }
 
 const integerOrUndefined = (value: number) => (Number.isSafeInteger(value) ? value : undefined);
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /**
  * Encodes the query that asks which servers of a group are over their memory limit. The query also

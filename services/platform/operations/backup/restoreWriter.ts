@@ -16,6 +16,7 @@ import {
 import type { LogStore, Recovered, SnapshotWriter } from '../../../../actors/store/logStore.js';
 import { ByteWriter } from '../../../../actors/wire/bytes.js';
 import { crc32 } from '../../../../actors/wire/crc32.js';
+import { encoder } from '../../../../actors/wire/utf8.js';
 import { decodeConfiguration } from '../../../../machines/state/configuration.js';
 import type { ServerId } from '../../../../machines/state/entry.js';
 import { withMetadata } from '../../sharding/shards/shardedSnapshot.js';
@@ -186,7 +187,7 @@ export class RestoreWriter {
     const { backup, addressesOf } = this.#options;
     const { id, groups } = backup.header;
     const text = JSON.stringify([subject, groups.map(({ name }) => addressesOf(name))]);
-    const checksum = crc32(new TextEncoder().encode(text));
+    const checksum = crc32(encoder.encode(text));
     return `${id.slice(0, 16)}${checksum.toString(16).padStart(8, '0')}`;
   }
 

@@ -1,4 +1,5 @@
 /** Collects the chunks of a request body, up to a limit. */
+import { decoder } from '../../../../actors/wire/utf8.js';
 export class BodyBuffer {
   readonly #bytesMax: number;
   readonly #chunks: Uint8Array[] = [];
@@ -28,6 +29,6 @@ export class BodyBuffer {
       bytes.set(chunk, offset);
       offset += chunk.length;
     }
-    return new TextDecoder().decode(bytes);
+    return decoder.decode(bytes);
   }
 }

@@ -2,6 +2,7 @@
  * Adapts `node:http`, Express and Fastify to the handler. The types are structural, so that
  * `raftchart/web` imports nothing of Node.
  */
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import { BodyBuffer } from './bodyBuffer.js';
 import type { HttpExchange, ResponseHeaders } from './httpExchange.js';
 
@@ -73,9 +74,9 @@ function readBody(
 const connectionClosed = new Error('the connection closed');
 
 async function parsedBody({ body }: NodeRequest, bytesMax: number): Promise<string | undefined> {
-  const decoded = body instanceof Uint8Array ? new TextDecoder().decode(body) : body;
+  const decoded = body instanceof Uint8Array ? decoder.decode(body) : body;
   const text = typeof decoded === 'string' ? decoded : (JSON.stringify(decoded) ?? '');
-  return new TextEncoder().encode(text).length > bytesMax ? undefined : text;
+  return encoder.encode(text).length > bytesMax ? undefined : text;
 }
 
 /** The part of a Fastify instance that the plugin uses. */

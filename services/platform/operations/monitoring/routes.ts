@@ -1,4 +1,5 @@
 /** Defines a monitor's HTTP routes, independently of any HTTP framework. */
+import { encoder } from '../../../../actors/wire/utf8.js';
 import type { HttpExchange, ResponseHeaders } from '../http/httpExchange.js';
 import type { Monitor } from './monitor.js';
 import type { Observation, ServerObservation } from './observation.js';
@@ -104,7 +105,7 @@ export async function serveRoute(
   };
   try {
     if (body instanceof ReadableStream) return request.stream(allHeaders, body);
-    const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : body;
+    const bytes = typeof body === 'string' ? encoder.encode(body) : body;
     await exchange.respond(
       status,
       { ...allHeaders, 'content-length': String(bytes.length) },

@@ -1,5 +1,6 @@
 /** Parses users in the format of Redis's ACL file. Unsupported rules are rejected, not ignored. */
 
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import { aclCategories } from '../protocol/commandInfo.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { Permissions } from '../protocol/permissions.js';
@@ -24,8 +25,8 @@ export const defaultUserName = 'default';
 /** Size limit for one user's permissions, which are copied into each script's log entry. */
 const rulesBytesMax = 16 * 1024;
 
-export const toBytewise = (text: string): string => latin1(new TextEncoder().encode(text));
-export const fromBytewise = (text: string): string => new TextDecoder().decode(latin1Bytes(text));
+export const toBytewise = (text: string): string => latin1(encoder.encode(text));
+export const fromBytewise = (text: string): string => decoder.decode(latin1Bytes(text));
 
 /**
  * Returns the users of a server without an ACL file: only `default`, who has all permissions. A

@@ -3,6 +3,7 @@
  * whether a script keeps its group busy, and then runs and counts the command.
  */
 
+import { decoder } from '../../../../actors/wire/utf8.js';
 import { dataCommandNames } from '../access/dataCommandNames.js';
 import { hasArity, runsInStore } from '../protocol/commandInfo.js';
 import {
@@ -91,7 +92,7 @@ function rejectCounted({ name }: RedisCommand, error: Reply, session: RedisSessi
 function rejectCommand(command: RedisCommand, error: Reply, session: RedisSession): void {
   if (command.name !== 'exec') return rejectCounted(command, error, session);
   endTransaction(session.client);
-  const reason = new TextDecoder().decode(error.subarray(1)).replace(/^ERR /u, '');
+  const reason = decoder.decode(error.subarray(1)).replace(/^ERR /u, '');
   const discarded = errorReply(`EXECABORT Transaction discarded because of: ${reason}`);
   rejectCounted(command, discarded, session);
 }

@@ -2,6 +2,7 @@
  * Encodes the health query. A group's leader answers it locally
  * (`../../host/group/healthQuery.ts`).
  */
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import type { ServerId } from '../../../../machines/state/entry.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
 import { CommandReader, encodeCommand, reservedOpcodes } from './commandEncoding.js';
@@ -15,9 +16,6 @@ export interface GroupHealth extends DestinationReport {
   /** What the group's service reports about itself; see `GroupStore.health`. */
   readonly service?: unknown;
 }
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** Encodes the query. `source` is the group, if any, that wants to move slots to the recipient. */
 export function encodeHealthQuery(source = ''): Uint8Array {

@@ -20,6 +20,7 @@
  * Replies are shared and cached, so they must never be modified.
  */
 
+import { encoder } from '../../../../actors/wire/utf8.js';
 import { fieldSize, putBytes, putField } from './fields.js';
 import { formatDouble } from './formatDouble.js';
 import { latin1Bytes } from './latin1.js';
@@ -48,10 +49,8 @@ export const replyType = {
   withRespVersion: 0x56,
 } as const;
 
-const utf8 = new TextEncoder();
-
 export function statusReply(text: string): Reply {
-  return withTypeByte(replyType.status, utf8.encode(text));
+  return withTypeByte(replyType.status, encoder.encode(text));
 }
 
 /**
@@ -59,7 +58,7 @@ export function statusReply(text: string): Reply {
  * spaces.
  */
 export function errorReply(text: string): Reply {
-  return withTypeByte(replyType.error, utf8.encode(text.replaceAll(/[\r\n]/gu, ' ')));
+  return withTypeByte(replyType.error, encoder.encode(text.replaceAll(/[\r\n]/gu, ' ')));
 }
 
 /** Returns a bulk string reply that holds a copy of `bytes[start, end)`. */
@@ -71,12 +70,12 @@ export function bulk(bytes: Uint8Array, start = 0, end = bytes.length): Reply {
 }
 
 export function bulkText(text: string): Reply {
-  return withTypeByte(replyType.bulk, utf8.encode(text));
+  return withTypeByte(replyType.bulk, encoder.encode(text));
 }
 
 /** Returns a reply with multi-line text, which RESP3 marks as human-readable. */
 export function verbatim(text: string): Reply {
-  return withTypeByte(replyType.verbatim, utf8.encode(text));
+  return withTypeByte(replyType.verbatim, encoder.encode(text));
 }
 
 export function integer(value: number | bigint): Reply {

@@ -3,6 +3,7 @@
  * name. Offsets and views are valid only until the next request is parsed.
  */
 
+import { decoder } from '../../../../actors/wire/utf8.js';
 import { parseInteger } from './integer.js';
 import { latin1 } from './latin1.js';
 
@@ -26,7 +27,7 @@ export function keyword(request: Request, index: number): string {
 
 /** An argument decoded as UTF-8, with invalid sequences replaced. */
 export function argumentText(request: Request, index: number): string {
-  return utf8.decode(argument(request, index));
+  return decoder.decode(argument(request, index));
 }
 
 /** An argument as a 64-bit integer, or undefined if it is not one. */
@@ -55,5 +56,3 @@ export function copyRequest({ bytes, count, starts, ends }: Request): Request {
     ends: shifted(ends),
   };
 }
-
-const utf8 = new TextDecoder();

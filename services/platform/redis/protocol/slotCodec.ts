@@ -1,5 +1,6 @@
 /** The binary encoding of shard control commands, and of the query for a group's shard status. */
 
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import {
   decodeShardOrder,
   encodeShardOrder,
@@ -26,9 +27,9 @@ export const slotCodec: ShardCodec<Uint8Array, Reply> = {
   readOrder: decodeShardOrder,
   statusQuery: Uint8Array.of(reservedOpcodes.shardStatus),
   isStatusQuery: (query) => (query as Uint8Array)[0] === reservedOpcodes.shardStatus,
-  answer: (result) => new TextEncoder().encode(`$${JSON.stringify(result)}`),
+  answer: (result) => encoder.encode(`$${JSON.stringify(result)}`),
   readAnswer(result) {
-    const text = new TextDecoder().decode(result as Uint8Array);
+    const text = decoder.decode(result as Uint8Array);
     return text.startsWith('${')
       ? (JSON.parse(text.slice(1)) as ShardVerdict | ShardStatus)
       : undefined;

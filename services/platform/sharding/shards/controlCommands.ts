@@ -2,6 +2,7 @@
  * Sharding's control commands and their results; `sharded.ts` describes the protocol. Commands are
  * stored in the groups' logs, so field names and values are part of the stored format.
  */
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import type { ServerId } from '../../../../machines/state/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { SiteReport } from './identity/groupIdentity.js';
@@ -102,7 +103,7 @@ export function encodeShardOrder(controlCommand: ShardOrder): Uint8Array {
   const { bytes = noBytes, ...header } = controlCommand as ShardOrder & {
     readonly bytes?: Uint8Array;
   };
-  const text = new TextEncoder().encode(JSON.stringify(header));
+  const text = encoder.encode(JSON.stringify(header));
   const command = new Uint8Array(headerBytes + text.length + bytes.length);
   command[0] = controlOpcode;
   new DataView(command.buffer).setUint32(1, text.length);
@@ -116,7 +117,7 @@ export function decodeShardOrder(command: Uint8Array): ShardOrder | undefined {
   if (command[0] !== controlOpcode) return undefined;
   const view = new DataView(command.buffer, command.byteOffset, command.length);
   const end = headerBytes + view.getUint32(1);
-  const text = new TextDecoder().decode(command.subarray(headerBytes, end));
+  const text = decoder.decode(command.subarray(headerBytes, end));
   const header = JSON.parse(text) as ShardOrder;
   return carriesChunk(header) ? { ...header, bytes: command.subarray(end) } : header;
 }

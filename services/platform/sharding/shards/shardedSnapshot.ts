@@ -7,7 +7,9 @@
  * the JSON text, then the raw byte arrays that the JSON refers to, such as staged chunks. Once
  * the group has an identity, `SHARD4` replaces `SHARDS`, so that servers below level 4 reject it.
  */
+
 import type { IncrementalRestore, StateMachine } from '../../../../actors/applying/stateMachine.js';
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import type { PackedGroupShards } from './groupShardMetadata.js';
 
 type Restorable = Pick<StateMachine<never, unknown>, 'restore' | 'beginRestore'>;
@@ -32,7 +34,7 @@ export function withMetadata(
     byteArrays.push(value);
     return { '@bytes': value.length } satisfies BytesPlaceholder;
   });
-  const text = new TextEncoder().encode(json);
+  const text = encoder.encode(json);
   const header = new Uint8Array(headerBytes + text.length);
   header.set(table.identity === undefined ? magic : level4Magic);
   new DataView(header.buffer).setUint32(magic.length, text.length);
@@ -97,7 +99,7 @@ export class ShardedRestore implements IncrementalRestore {
     const text = new Uint8Array(new DataView(header.buffer).getUint32(magic.length));
     yield text;
     const byteArrays: Uint8Array[] = [];
-    const json = new TextDecoder().decode(text);
+    const json = decoder.decode(text);
     this.#metadata = JSON.parse(json, (_, value: unknown) => {
       const { '@bytes': length } = (value ?? {}) as Partial<BytesPlaceholder>;
       if (length === undefined) return value;

@@ -2,6 +2,7 @@
  * Encodes the validation of read-only transactions as a state machine query. The query lists sets
  * of shards that were read, and the result says for each set whether it is unchanged.
  */
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import type { ShardReading } from './shardChanges.js';
 
 export interface ReadingsCodec<Q, A> {
@@ -89,10 +90,10 @@ export function bytesReadingsCodec(
 }
 
 function encode(opcode: number, value: unknown): Uint8Array {
-  return new TextEncoder().encode(String.fromCharCode(opcode) + JSON.stringify(value));
+  return encoder.encode(String.fromCharCode(opcode) + JSON.stringify(value));
 }
 
 function decode(opcode: number, bytes: Uint8Array): unknown {
   if (bytes[0] !== opcode) return undefined;
-  return JSON.parse(new TextDecoder().decode(bytes.subarray(1)));
+  return JSON.parse(decoder.decode(bytes.subarray(1)));
 }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { asError, RaftError } from '../../../../../actors/raftError.js';
 import type { Clock } from '../../../../../actors/time/clock.js';
+import { encoder } from '../../../../../actors/wire/utf8.js';
 import type { ActorAdmin } from '../../admin/actorAdmin.js';
 import { changeOperations, readOperations } from '../../admin/actorAdmin.js';
 import type { Monitor } from '../monitor.js';
@@ -75,7 +76,6 @@ function streamResponse(
     ...(origin !== undefined && { 'access-control-allow-origin': origin }),
   };
   if (exchange.method === 'HEAD') return { status: 200, headers, body: '' };
-  const encoder = new TextEncoder();
   let viewer: Viewer;
   const body = new ReadableStream<Uint8Array>({
     start(controller) {

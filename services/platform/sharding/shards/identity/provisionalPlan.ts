@@ -10,6 +10,7 @@
  */
 
 import { crc32 } from '../../../../../actors/wire/crc32.js';
+import { encoder } from '../../../../../actors/wire/utf8.js';
 import {
   incarnationOf,
   incarnationsOf,
@@ -40,7 +41,7 @@ export function withAncestor(
 }
 
 function checksumOf(plan: ShardConfiguration): number {
-  return crc32(new TextEncoder().encode(JSON.stringify(plan)));
+  return crc32(encoder.encode(JSON.stringify(plan)));
 }
 
 /** Whether a group's plan may come from a log entry that only its recovery has committed. */
