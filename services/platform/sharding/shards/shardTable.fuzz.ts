@@ -199,10 +199,20 @@ class MoveRun {
           ledger.survivors = ledger.lines.findLastIndex(({ group }) => keepers.includes(group)) + 1;
       });
     }
-    // A process that hosts the lost group gets no further calls.
-    this.#clients = this.#clients.map((client) =>
-      client.hosted.some(({ name }) => name === lost.name) ? this.#createClient() : client,
-    );
+  }
+
+  /**
+   * Does what `GroupRemoval` does after a loss. A process stops if the plan has none of its groups.
+   * Otherwise it stops the lost group's server, unless that is its first one.
+   */
+  #removeLostGroup(client: Client): Client {
+    const { hosted } = client;
+    const position = hosted.findIndex(({ name }) => name === this.#lost?.name);
+    if (position < 0) return client;
+    if (!hosted.some(({ name }) => Object.hasOwn(this.#newestPlan.groups, name)))
+      return this.#createClient();
+    if (position > 0) hosted.splice(position, 1);
+    return client;
   }
 
   /** Tells the planner of the loss. If the planner is lost, the group that is told takes over. */
@@ -230,6 +240,8 @@ class MoveRun {
     this.#isCalm = true;
     waitFor('a move', () => allShards.every(isPlanned));
     waitFor('a call', haveCallsEnded);
+    waitFor('the loss', () => !this.#lost || isGroupLost(this.#newestPlan, this.#lost.name));
+    this.#clients = this.#clients.map((client) => this.#removeLostGroup(client));
     let missing = this.#clients.flatMap((it) => allShards.map((shard) => this.#write(it, shard)));
     waitFor('the search for an owner', () => {
       missing = missing
@@ -255,7 +267,7 @@ class MoveRun {
       clock,
       hosted,
       shardCount: allShards.length,
-      groups: () => names,
+      groups: () => names.filter((name) => !hosted.some((group) => group.name === name)),
       queryStatus: (name, done) => cluster.send(name, ({ status }) => status, done),
     });
     const router = new MachineRouter<any, any, any, any>({

@@ -33,7 +33,15 @@ function redirectOf(outcome: Settled): ShardObjection | undefined {
 export function leaderRouter<C>(options: LeaderRouterOptions<C>): LeaderRouter<C> {
   const { group, machine, neighbours, clock, status, redirectTargetOf } = options;
   const hosted = [{ name: group, serverId: '', shardStatus: status, leaderId: () => '' }];
-  const routingTable = new RoutingTable({ hosted, defaultGroup: () => group });
+  const routingTable: RoutingTable = new RoutingTable({
+    hosted,
+    defaultGroup: () => group,
+    // No request goes to this group, so the table would miss a cycle that passes through it.
+    onMoved: (shard, to, isCycle) => {
+      const next = to === group && !isCycle ? redirectTargetOf(shard) : group;
+      if (next !== group) routingTable.learnRedirect({ why: 'moved', shard, to: next });
+    },
+  });
   const targetOf = (owner: string, shard: number): string =>
     owner === group ? redirectTargetOf(shard) : owner;
   const execute = (

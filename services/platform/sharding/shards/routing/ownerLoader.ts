@@ -1,6 +1,7 @@
 /**
  * Fills a routing table by asking the remote groups for their shards. A redirect names only one
- * shard, but shards move in ranges, so each redirect to a remote group reloads the table.
+ * shard, but shards move in ranges, so each redirect to a remote group reloads the table. So
+ * does a cycle of redirects.
  */
 import type { Clock } from '../../../../../actors/time/clock.js';
 import type { ShardStatus } from '../shardStatus.js';
@@ -31,8 +32,8 @@ export class OwnerLoader {
       hosted,
       shardCount,
       defaultGroup: () => hosted[0]?.name ?? options.groups()[0]!,
-      onMoved: (_, to) => {
-        if (!hosted.some(({ name }) => name === to)) this.reload();
+      onMoved: (_, to, isCycle) => {
+        if (isCycle || !hosted.some(({ name }) => name === to)) this.reload();
       },
     });
   }

@@ -98,3 +98,14 @@ it('follows a new planner, although a removed group has a plan that it has misse
   const [removed, member] = [holder('removed', 'lost', []), holder('west', 'east', [3])];
   expect([groupOf(removed, member), groupOf(member, removed)]).toEqual(['east', 'east']);
 });
+
+it('ignores the shards and moves of a hosted group that has not learned of its loss', () => {
+  const ranges = [{ first: 0, last: 8, group: 'east' }];
+  const plan = { number: 2, groups: { east: [], north: [] }, lost: { west: [] }, ranges };
+  const status = { owned: [], open: [], plan, fronts: {} };
+  const north = { ...owner('north', 's1'), shardStatus: () => status };
+  for (const west of [owner('west', 's2'), owner('west', 's2', 'north')]) {
+    const routes = new RoutingTable({ hosted: [west, north], defaultGroup: () => 'none' });
+    expect([routes.groupOf(7), routes.isMoving(7)]).toEqual(['east', false]);
+  }
+});

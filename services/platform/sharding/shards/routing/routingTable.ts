@@ -2,6 +2,9 @@
  * A cache of which group owns each shard. It is filled from three sources, in order of priority:
  * the groups hosted here, the responses of remote groups, and the plan. An entry may be stale. A
  * request then reaches the wrong group, and that group redirects the request.
+ *
+ * A redirect is only a hint. A group guesses the owner if the group to which it gave a shard was
+ * removed or lost, so redirects can form a cycle. The table then returns to its three sources.
  */
 
 import { filledArray } from '../../../../../machines/basics/arrays.js';
@@ -14,6 +17,7 @@ import {
   subtractRange,
 } from '../../shardable/shardRanges.js';
 import {
+  isGroupLost,
   isMember,
   isNewerPlan,
   type ShardConfiguration,
@@ -39,7 +43,7 @@ export interface RoutingTableOptions {
   /** Returns the group to try for a shard whose owner is unknown. */
   readonly defaultGroup: () => string;
   /** Called when a redirect shows that the table is stale. `to` is the new owner, or empty. */
-  readonly onMoved?: (shard: number, to: string) => void;
+  readonly onMoved?: (shard: number, to: string, isCycle: boolean) => void;
 }
 
 export class RoutingTable {
@@ -48,6 +52,8 @@ export class RoutingTable {
   readonly #options: RoutingTableOptions;
   readonly #hostedGroups: readonly LocalGroup[];
   #statuses: ShardStatus[] = [];
+  /** The shards of each hosted group. A lost group has none, whatever its status says. */
+  #hostedShards: Pick<ShardStatus, 'owned' | 'open'>[] = [];
   #plan = unplanned;
   #hasMoves = false;
   /** Each shard's cached owner. It is valid while `#generations[shard]` equals `#generation`. */
@@ -58,6 +64,10 @@ export class RoutingTable {
   readonly #changeVersions: Float64Array;
   #version = 0;
   readonly #learnedOwners = new Map<number, string>();
+  /** For each shard, the distinct groups to which its redirects have led, in order. */
+  readonly #redirectPaths = new Map<number, readonly string[]>();
+  /** The shards that each remote group has last reported. The newest report comes last. */
+  readonly #reportedShards = new Map<string, readonly Shards[]>();
 
   constructor(options: RoutingTableOptions) {
     const { hosted = [], shardCount = 0 } = options;
@@ -107,7 +117,7 @@ export class RoutingTable {
   /** Returns the migration that is moving a shard away from a hosted group, if there is one. */
   moveOf(shard: number): OpenMove | undefined {
     this.#refresh();
-    for (const { open } of this.#statuses) {
+    for (const { open } of this.#hostedShards) {
       const move = rangeContaining(open, shard);
       if (move !== undefined) return move;
     }
@@ -116,16 +126,27 @@ export class RoutingTable {
 
   learnRedirect({ why, shard, to }: ShardObjection): void {
     if (why !== 'moved') return;
-    if (to !== '') this.learnOwner(shard, to);
-    this.#options.onMoved?.(shard, to);
+    const path = this.#redirectPaths.get(shard) ?? [];
+    // Concurrent requests get the same redirect, so a repetition of the latest one is no cycle.
+    const isRepeated = path.at(-1) === to;
+    const isCycle = !isRepeated && path.includes(to);
+    if (isCycle) this.learnOwner(shard, this.#ownerWithoutRedirects(shard) ?? to);
+    else if (to !== '') {
+      this.learnOwner(shard, to);
+      this.#redirectPaths.set(shard, isRepeated ? path : [...path, to]);
+    }
+    this.#options.onMoved?.(shard, to, isCycle);
   }
 
   learnOwner(shard: number, group: string): void {
+    this.#redirectPaths.delete(shard);
     this.#learnedOwners.set(shard, group);
     this.#cacheOwner(shard, group);
   }
 
   learnStatus(group: string, { owned, open }: ShardStatus): void {
+    this.#reportedShards.delete(group);
+    this.#reportedShards.set(group, owned);
     const retainedRanges = open.reduce((remaining, move) => subtractRange(remaining, move), owned);
     for (const { first, last } of retainedRanges) {
       for (let shard = first; shard <= last; shard++) this.#learnedOwners.set(shard, group);
@@ -161,12 +182,15 @@ export class RoutingTable {
     }
     if (isUnchanged) return;
     this.#statuses = hosted.map((group) => group.shardStatus());
-    this.#hasMoves = this.#statuses.some(({ open }) => open.length > 0);
     const plans = this.#statuses.map(({ plan }) => plan);
     this.#plan = plans.reduce(
       (best, plan) => (isNewerPlan(plan, best) ? plan : best),
       plans[0] ?? this.#plan,
     );
+    this.#hostedShards = this.#statuses.map((status, index) =>
+      isGroupLost(this.#plan, hosted[index]!.name) ? { owned: [], open: [] } : status,
+    );
+    this.#hasMoves = this.#hostedShards.some(({ open }) => open.length > 0);
     this.#generation++;
   }
 
@@ -180,6 +204,16 @@ export class RoutingTable {
     return (isUsable ? learnedOwner : ownerOf(plan.ranges, shard)) ?? this.#options.defaultGroup();
   }
 
+  #ownerWithoutRedirects(shard: number): string | undefined {
+    const { plan } = this;
+    const [reportedOwner] =
+      [...this.#reportedShards].findLast(
+        ([group, owned]) =>
+          !isGroupLost(plan, group) && rangeContaining(owned, shard) !== undefined,
+      ) ?? [];
+    return this.#hostedOwner(shard) ?? reportedOwner ?? ownerOf(plan.ranges, shard);
+  }
+
   /**
    * Returns the hosted group that owns a shard, if any. During a migration, two hosted groups may
    * both claim the shard. The migration's source then has the lowest priority, and a group whose
@@ -189,7 +223,7 @@ export class RoutingTable {
     let stableOwner: string | undefined;
     let migratingOwner: string | undefined;
     for (let index = 0; index < this.#hostedGroups.length; index++) {
-      const { owned, open } = this.#statuses[index]!;
+      const { owned, open } = this.#hostedShards[index]!;
       if (rangeContaining(owned, shard) === undefined) continue;
       const group = this.#hostedGroups[index]!;
       if (rangeContaining(open, shard) !== undefined) migratingOwner ??= group.name;
