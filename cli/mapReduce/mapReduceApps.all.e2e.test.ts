@@ -79,10 +79,10 @@ describe('an app', () => {
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
   });
 
-  it('may be saved with a byte-order mark and an upper-case extension', async () => {
+  it('may be saved with a byte-order mark', async () => {
     const program = 'export const map = () => [["k", 1]]; export const reduce = () => "ä";';
-    writeFileSync(inFolder('APP.JS'), `\ufeff${program}`);
-    const run = workplace.run('mapreduce', 'run', '--app', 'APP.JS', '--out', 'windows', 'words');
+    writeFileSync(inFolder('marked.js'), `\ufeff${program}`);
+    const run = workplace.run('mapreduce', 'run', '--app', 'marked.js', '--out', 'windows', 'words');
     expect(`${run.stderr}${await run.ended}`).toBe('0');
     expect(readOutputs(inFolder('windows'))).toEqual(['k ä']);
   });

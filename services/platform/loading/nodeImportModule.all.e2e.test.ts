@@ -13,7 +13,7 @@ const loader = path.resolve(
 
 it.each([
   ['app.mjs', Buffer.from('\uFEFFexport default 7;'), /^7\n$/u],
-  ['APP.MJS', Buffer.from('export default 7;'), /^7\n$/u],
+  ['APP.MJS', Buffer.from('export default 7;'), /extension ".MJS"/u],
   ['wide.mjs', Buffer.from('\uFEFFexport default 7;', 'utf16le'), /save it as UTF-8\n$/u],
   ['latin.mjs', Buffer.from('export default "ä";', 'latin1'), /save it as UTF-8\n$/u],
 ])('%s, as Windows saves it, loads or is refused with the remedy', (name, bytes, output) => {
