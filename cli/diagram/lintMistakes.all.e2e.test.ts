@@ -29,10 +29,11 @@ const casesOf5: Cases = {
     "on: { after: { 5: 'b' } }",
     `${feed}, onError: 'b'`,
     job("onSuccess: 'b'"),
+    "CANCEL: 'b'",
+    "on: { go: { target: 'b', condition: 'ok' } }",
     `type: 'final', ${feed}`,
   ],
   'unused-key': [
-    "comment: 'for the designer'",
     'strict: true',
     "on: { go: { target: 'b', internal: true } }",
     "type: 'parallel', initial: 'x', states: { x: {}, y: {} }",

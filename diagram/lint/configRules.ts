@@ -146,9 +146,7 @@ class StateChecker {
       const message = onlyIn5.includes(key)
         ? `XState 4 ignores ${key}, which is a key of XState 5`
         : `XState ignores ${key} in ${title}${hint}`;
-      // A key that resembles none of XState's may be the application's own annotation.
-      const isForXstate = hint !== '' || /^on[A-Z]/u.test(key);
-      this.#report(isForXstate ? 'unknown-key' : 'unused-key', [...keys, key], message);
+      this.#report('unknown-key', [...keys, key], message);
     }
   }
 

@@ -20,6 +20,7 @@ export const doubtKinds = [
   'outside-sender',
   'reached',
   'stale-result',
+  'extra-request',
   'unchecked',
   'unknown-name',
   'unreached',
@@ -114,6 +115,10 @@ export class Doubts {
     if (this.isWaived(kind, subject)) return;
     const name = nameOf(kind, subject);
     this.#open.set(`${name} ${message}`, { name, message });
+  }
+
+  has(kind: DoubtKind, subject?: string): boolean {
+    return [...this.#open.values()].some(({ name }) => name === nameOf(kind, subject));
   }
 
   /**

@@ -32,10 +32,13 @@ export async function startSystem(
   const system: unknown =
     typeof source === 'function' ? await source({ request: requests.request }) : source;
   const sut = adaptSystem(machine, system, doubts, requests);
+  // The system may make its first request after an `await`.
+  await runPromiseJobs();
   return {
     ...sut,
     doubts,
     settles: (result) => requests.settles(result),
+    requestCounts: () => requests.counts(),
     async send(event, time, next, isLate = false) {
       // No promise job runs before `send` starts, so a wrapper such as React's `act` sees them all.
       if (requests.settles(event)) requests.settle(event, isLate);
@@ -53,7 +56,7 @@ function adaptSystem(
   system: unknown,
   doubts: Doubts,
   requests: Requests,
-): Omit<AnySut, 'doubts' | 'settles'> {
+): Omit<AnySut, 'doubts' | 'settles' | 'requestCounts'> {
   const sut = Object(system) as Sut<AnyStateMachine>;
   const stop = () => sut.stop?.();
   if (typeof sut.check === 'function') {

@@ -18,6 +18,7 @@ export class PathFailed extends Error {
     cause: unknown,
     expected?: AnyMachineSnapshot,
     replay: readonly EventObject[] = events,
+    notes: readonly string[] = [],
   ) {
     const whenText = events.length === 0 ? 'at the beginning' : `after ${eventsText(events)}`;
     const details = expected && [
@@ -25,7 +26,7 @@ export class PathFailed extends Error {
       `Expected context: ${jsonText(expected.context).slice(0, contextTextMax)}`,
       `Replay with testEvents: ${jsonText(replay)}`,
     ];
-    super([`${whenText}: ${messageOf(cause)}`, ...(details ?? [])].join('\n'), { cause });
+    super([`${whenText}: ${messageOf(cause)}`, ...notes, ...(details ?? [])].join('\n'), { cause });
     this.name = 'PathFailed';
     this.events = events;
     this.expected = expected;

@@ -8,18 +8,21 @@ import { type SystemFactory, startSystem } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { PathStep } from './explore.js';
 import { eventsText, stateKeyText } from './formatState.js';
+import { actorEndedBy } from './model/childActors.js';
 import { type ChildrenOptions, createModel } from './model/createModel.js';
 import type { Model, ModelState } from './model/model.js';
 import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
-import { replayPath } from './replay.js';
+import { type LateResultOptions, lateStep, replayPath } from './replay.js';
 import { withOriginal } from './shrink.js';
+import { runsOf } from './staleResults.js';
 import { type RunOptions, type TestEvent } from './systemUnderTest.js';
 import { hasTimers, replayTimed, type TimedMove, type TimingOptions } from './timedPaths.js';
 
 export interface PropertyTestOptions<M extends AnyStateMachine>
   extends TimingOptions,
     ChildrenOptions,
+    LateResultOptions,
     RunOptions {
   /** Generates an event, regardless of the current state. */
   readonly event: ArbitraryLike<TestEvent<M>>;
@@ -49,6 +52,7 @@ const optionNames: OptionNames<PropertyTestOptions<AnyStateMachine>> = {
   input: true,
   from: true,
   children: true,
+  lateResults: true,
   signal: true,
   timing: true,
   toleranceMs: true,
@@ -138,7 +142,7 @@ export async function propertyTest<M extends AnyStateMachine>(
     async (events) => {
       for (const listed of events) audit.onListed(listed);
       const initial = model.initialState();
-      const steps = stepsOf(model, initial, events);
+      const steps = stepsOf(model, initial, events, options);
       await replayPath({ initial, steps }, await newSut(), options);
       return [initial, ...steps];
     },
@@ -164,16 +168,30 @@ function timedMoves(event: fc.Arbitrary<EventObject>): fc.Arbitrary<TimedMove> {
   });
 }
 
-/** Steps the model through `events`. Skips impossible events, and stops at a final state. */
-function stepsOf(model: Model, initial: ModelState, events: readonly EventObject[]) {
+/**
+ * Steps the model through `events`, and skips those that are impossible. A result goes to the
+ * oldest actor that owes one, except that at every other position the latest actor overtakes.
+ */
+function stepsOf(
+  model: Model,
+  initial: ModelState,
+  events: readonly EventObject[],
+  { lateResults = true }: LateResultOptions,
+): PathStep[] {
   const steps: PathStep[] = [];
-  for (const event of events) {
+  for (const [position, event] of events.entries()) {
     const last = steps.at(-1) ?? initial;
-    if (last.snapshot.status !== 'active') break;
+    const isActive = last.snapshot.status === 'active';
+    const id = lateResults ? actorEndedBy(event) : undefined;
+    const runs = id === undefined ? undefined : runsOf({ initial, steps }, id);
+    if (runs?.owesStaleResult && (!runs.owesResult || position % 2 === 0))
+      steps.push(lateStep(last, { ...event, isStale: true } as EventObject));
     // A timer event is possible only if that timer is the next one due.
-    const isNextTimer = last.clock.timers[0]?.event.type === event.type;
-    if (isNextTimer) steps.push({ ...model.fireNextTimer(last), event });
-    else if (model.canReceive(last, event)) steps.push({ ...model.step(last, event), event });
+    else if (isActive && last.clock.timers[0]?.event.type === event.type)
+      steps.push({ ...model.fireNextTimer(last), event });
+    else if (isActive && model.canReceive(last, event))
+      steps.push({ ...model.step(last, event), event });
+    else if (runs?.owesResult) steps.push(lateStep(last, event));
   }
   return steps;
 }

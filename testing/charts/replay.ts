@@ -4,12 +4,13 @@ import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xsta
 import { assertTestOptions, Doubts, type OptionNames } from '../../properties/search/doubts.js';
 import { type SystemFactory, startSystem } from './adaptSystem.js';
 import type { ModelPath, PathStep } from './explore.js';
+import { eventsText } from './formatState.js';
 import { actorEndedBy } from './model/childActors.js';
 import { type ChildrenOptions, createModel } from './model/createModel.js';
 import type { Model, ModelState } from './model/model.js';
 import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
-import { isStale } from './staleResults.js';
+import { isStale, runsOf } from './staleResults.js';
 import {
   type AnySut,
   allowUnhandled,
@@ -64,14 +65,30 @@ export function replayPath(path: ModelPath, system: AnySut, options: RunOptions)
         nowMs = clock.nowMs;
         await sut.check(snapshot);
       }
+      for (const { id, text } of extraRequestsOf(path, sut))
+        if (!sut.doubts.has('extra-request', id))
+          sut.doubts.add('extra-request', `after ${eventsText(sentEvents)}, ${text}`, id);
     } catch (cause) {
-      if (staleId === undefined) throw new PathFailed(sentEvents, cause, expected, entries);
+      if (staleId === undefined) {
+        // A misspelt id shows only as a state that does not change.
+        const notes = extraRequestsOf(path, sut).map(({ text }) => `Also, ${text}`);
+        throw new PathFailed(sentEvents, cause, expected, entries, notes);
+      }
       // Either the system has a race, or `send` has settled the wrong request.
       const message =
         `the test fails if an old result of ${staleId} follows a newer request, but \`send\` ` +
         'may have settled the wrong one; take the promise from sut({ request })';
       sut.doubts.add('stale-result', message, staleId);
     }
+  });
+}
+
+/** Describes each id that the system has requested more often than the path starts its actor. */
+function extraRequestsOf(path: ModelPath, sut: AnySut): { id: string; text: string }[] {
+  return sut.requestCounts().flatMap(([id, count]) => {
+    const { startCount } = runsOf(path, id);
+    const text = `the calls of request('${id}') exceed the chart's starts of that actor`;
+    return count > startCount ? { id, text: `${text} (${count} against ${startCount})` } : [];
   });
 }
 

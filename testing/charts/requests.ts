@@ -29,6 +29,11 @@ export class Requests {
     return this.#byId.size === 0;
   }
 
+  /** Returns how often the system has called `request` with each id. */
+  counts(): (readonly [id: string, count: number])[] {
+    return [...this.#byId].map(([id, { length }]) => [id, length]);
+  }
+
   /** Whether `event` is the result of an actor for which the system calls `request`. */
   settles(event: EventObject): boolean {
     const id = actorEndedBy(event);

@@ -15,7 +15,7 @@ import { actorEndedBy } from './model/childActors.js';
 import { clockBeforeNextTimer, type ModelState } from './model/model.js';
 import { PathFailed } from './pathFailedError.js';
 import { lateStep } from './replay.js';
-import { isStale, owesStaleResult } from './staleResults.js';
+import { isStale, runsOf } from './staleResults.js';
 import { waitEvent } from './systemUnderTest.js';
 import { hasTimers } from './timedPaths.js';
 
@@ -162,7 +162,7 @@ function retake(
     const state = steps.at(-1) ?? initial;
     if (original.isLate === true) {
       const canArrive = isStale(event)
-        ? owesStaleResult({ initial, steps }, actorEndedBy(event)!)
+        ? runsOf({ initial, steps }, actorEndedBy(event)!).owesStaleResult
         : isCancelled(search, { initial, steps }, event);
       if (canArrive) steps.push(lateStep(state, event));
       continue;

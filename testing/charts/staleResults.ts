@@ -36,18 +36,28 @@ export function startsActor(before: ModelState, step: PathStep, id: string): boo
   return actor !== runningAs(before, id) || step.started?.includes(id) === true;
 }
 
-/** Whether the actor `id` before the latest one was cancelled without a result. */
-export function owesStaleResult({ initial, steps }: ModelPath, id: string): boolean {
-  let didOweResult = false;
+/** What a path has done with the actors that have one id. */
+export interface ActorRuns {
+  readonly startCount: number;
+  /** Whether the latest actor has given no result. It may be running or cancelled. */
+  readonly owesResult: boolean;
+  /** Whether the actor before the latest one was cancelled, and has given no result. */
+  readonly owesStaleResult: boolean;
+}
+
+export function runsOf({ initial, steps }: ModelPath, id: string): ActorRuns {
   let owesResult = runningAs(initial, id) !== undefined;
+  let [startCount, owesStaleResult] = [Number(owesResult), false];
   for (const [index, step] of steps.entries()) {
-    const before = steps[index - 1] ?? initial;
-    if (actorEndedBy(step.event) === id && !isStale(step.event)) owesResult = false;
-    if (!startsActor(before, step, id)) continue;
-    didOweResult = owesResult;
-    owesResult = true;
+    if (actorEndedBy(step.event) === id) {
+      if (isStale(step.event)) owesStaleResult = false;
+      else owesResult = false;
+    }
+    if (!startsActor(steps[index - 1] ?? initial, step, id)) continue;
+    [owesStaleResult, owesResult] = [owesResult, true];
+    startCount++;
   }
-  return didOweResult;
+  return { startCount, owesResult, owesStaleResult };
 }
 
 /** Returns the steps of a path, extended by the fewest that start the cancelled actor `id`. */

@@ -83,6 +83,8 @@ export interface AnySut extends Omit<Sut<AnyStateMachine>, 'send'> {
   readonly doubts: Doubts;
   /** Whether the test itself settles the request that `result` ends. */
   settles(result: EventObject): boolean;
+  /** Returns how often the system has called `request` with each id. */
+  requestCounts(): readonly (readonly [id: string, count: number])[];
   /** Whether the system is known to have no way to let time pass. */
   readonly lacksClock?: boolean;
 }

@@ -152,7 +152,7 @@ export function searchActors<Ms extends MachinesByName>(
   search: ActorSearch<Ms, StartCommand<keyof Ms & string>>,
 ): ActorSearchResult {
   const { machines, command, groups = 1, servers, faults, settleMs = defaultSettleMs } = search;
-  assertTestOptions('searchActors', search, optionNames);
+  assertTestOptions('assertActorLaws', search, optionNames);
   const doubts = new Doubts(search);
   assertConditions({ invariants: search.invariants, eventually: search.eventually });
   if (!Number.isInteger(groups) || groups < 1 || groups > 9)

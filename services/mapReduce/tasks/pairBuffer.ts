@@ -142,7 +142,10 @@ function assertPair(key: unknown, value: unknown): void {
       return;
     default:
   }
-  throw invalidValueError(key, typeof value === 'function' ? 'a function' : String(value));
+  throw invalidValueError(
+    key,
+    typeof value === 'number' || value === undefined ? String(value) : `a ${typeof value}`,
+  );
 }
 
 function stringifyValue(key: string, value: Json): string {
