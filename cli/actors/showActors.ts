@@ -114,7 +114,7 @@ export async function showActor(name: InstanceName, options: AdminOptions): Prom
   if (instance !== null && instance.deadLetters === undefined)
     return printInstances(options, instance, descriptionLines(instance));
   const { count, messages, isKeyUsed } = await withAdmin(options, (admin) =>
-    instance === null ? admin.deadLetters(name) : admin.deadLetters(name),
+    admin.deadLetters(name),
   );
   const lines = messages.flatMap((it) => [messageText(it), `  ${it.error}`]);
   const remedy = 'use `actors retry --messages` or `actors discard`';

@@ -10,7 +10,10 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 it('resolves paths and baseUrl as TypeScript does, so a folder hides no package', async () => {
   const compilerOptions = { baseUrl: 'src', paths: { '@/*': ['gone/*', 'redis/*'] } };
   const files = {
-    'tsconfig.json': JSON.stringify({ extends: 'not-installed', compilerOptions }),
+    'tsconfig.json': Buffer.from(
+      `// für\n${JSON.stringify({ extends: 'not-installed', compilerOptions })}`,
+      'latin1',
+    ),
     'node_modules/redis/index.js': "exports.a = 'package';",
     'src/redis/keys.ts': "export const b: string = 'file';",
     'src/main.ts': `import { a } from 'redis';

@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { createPathsMatcher } from 'get-tsconfig';
 import { parse } from 'jsonc-parser';
-import { decodeText } from '../../../actors/basics/textEncoding.js';
+import { bomEncoding } from '../../../actors/basics/textEncoding.js';
 
 /** Returns the absolute paths to try for an import, in order, before the installed packages. */
 export type PathsMatcher = (specifier: string) => readonly string[];
@@ -42,13 +42,12 @@ export function pathsMatcherAt(folder: string): PathsMatcher {
   return (specifier) => matchers.flatMap((matcher) => matcher(specifier));
 }
 
-/** Parses JSON with comments and trailing commas. A file that cannot be read defines nothing. */
+/** Parses JSON with comments and trailing commas. A missing file defines nothing. */
 function readTsconfig(file: string): Tsconfig {
-  try {
-    return (parse(decodeText(readFileSync(file))) as Tsconfig | null | undefined) ?? {};
-  } catch {
-    return {};
-  }
+  if (!existsSync(file)) return {};
+  // As in TypeScript itself, an invalid byte is replaced. It usually lies in a comment.
+  const bytes = readFileSync(file);
+  return (parse(new TextDecoder(bomEncoding(bytes)).decode(bytes)) as Tsconfig | null) ?? {};
 }
 
 function pathOptionsOf(file: string, extenders: readonly string[] = []): PathOptions {
