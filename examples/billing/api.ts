@@ -38,21 +38,24 @@ app.setErrorHandler((error, _, reply) => {
   return reply.send(error);
 });
 
-app.get<{ Querystring: { state?: string; cursor?: string } }>('/api/invoices', async (request) => {
-  const { state, cursor } = request.query;
-  const page = await client.list({
-    machine: 'invoice',
-    context: { customer: signedIn(request) },
-    state,
-    cursor,
-  });
-  const invoices = page.instances.map(({ key, snapshot }) => ({
-    key,
-    state: snapshot.value,
-    ...snapshot.context,
-  }));
-  return { invoices, cursor: page.cursor };
-});
+app.get<{ Querystring: { state?: 'unpaid'; cursor?: string } }>(
+  '/api/invoices',
+  async (request) => {
+    const { state, cursor } = request.query;
+    const page = await client.list({
+      machine: 'invoice',
+      context: { customer: signedIn(request) },
+      state,
+      cursor,
+    });
+    const invoices = page.instances.map(({ key, snapshot }) => ({
+      key,
+      state: snapshot.value,
+      ...snapshot.context,
+    }));
+    return { invoices, cursor: page.cursor };
+  },
+);
 
 const body = {
   type: 'object',

@@ -178,3 +178,21 @@ function parseSeedAddresses(options: TcpClientOptions): Address[] {
   if (error !== undefined) throw new Error(error);
   return addresses;
 }
+
+/** The options that `connect` has too. */
+export const knownConnectionOptions = {
+  cluster: true,
+  tls: true,
+  token: true,
+  plainTextBeyondLoopback: true,
+  handshakeMs: true,
+  reconnectMinMs: true,
+  reconnectMaxMs: true,
+  stayMs: true,
+  silenceMs: true,
+  queueBytesMax: true,
+  messageBytesMax: true,
+  requestsMax: true,
+  watchesMax: true,
+  watchHoldMs: true,
+} as const;

@@ -4,7 +4,7 @@ import { assertKnownOptions, type KnownOptions } from '../../../machines/basics/
 import { Subject } from '../../observing/rxjsImports.js';
 import type { ResponseCallback } from '../pendingRequests.js';
 import type { ForwardRequest, TransportNotice } from '../transport.js';
-import { TcpClient, type TcpClientOptions } from './nodeTcpClient.js';
+import { knownConnectionOptions, TcpClient, type TcpClientOptions } from './nodeTcpClient.js';
 
 /** Sends a client's requests to a cluster. */
 export interface TcpClientPort {
@@ -15,24 +15,6 @@ export interface TcpClientPort {
   /** Fails all pending requests, and calls back once all sockets are closed. Idempotent. */
   close(done?: () => void): void;
 }
-
-/** The options that `connect` has too. */
-export const knownConnectionOptions = {
-  cluster: true,
-  tls: true,
-  token: true,
-  plainTextBeyondLoopback: true,
-  handshakeMs: true,
-  reconnectMinMs: true,
-  reconnectMaxMs: true,
-  stayMs: true,
-  silenceMs: true,
-  queueBytesMax: true,
-  messageBytesMax: true,
-  requestsMax: true,
-  watchesMax: true,
-  watchHoldMs: true,
-} as const;
 
 const knownTcpClientOptions: KnownOptions<TcpClientOptions> = {
   ...knownConnectionOptions,

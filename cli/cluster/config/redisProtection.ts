@@ -22,6 +22,7 @@ interface CommandOptions extends RedisProtectionOptions, ProtectionOptions, Live
 /** Loads the user and TLS files now. Throws a `CliError` if a server could not start with them. */
 export function loadRedisProtection(
   options: CommandOptions,
+  hasPort = options.redis !== undefined,
 ): Pick<KvServerOptions, 'password' | 'acl' | 'redisTls' | 'noPasswordBeyondLoopback'> {
   const { redisTlsCert: cert, redisTlsKey: key = '', redisTlsClientCa: clientCa } = options;
   const protection = {
@@ -38,7 +39,7 @@ export function loadRedisProtection(
     const tokens = { token: options.httpToken, adminToken: options.httpAdminToken };
     assertNoOpenPort(
       { ...protection, tls: tlsPathsOf(options), clientToken: options.clientTokenFile },
-      { commandPort: options.redis && `${kind} port`, liveView: options.http && tokens },
+      { commandPort: hasPort ? `${kind} port` : undefined, liveView: options.http && tokens },
     );
   } catch (error) {
     const flag = `--${kind.toLowerCase()}-without-password`;

@@ -59,7 +59,7 @@ const noticeDelayMs = 1_000;
  * or all servers are down. No process is left behind in either case.
  */
 export async function startCluster(options: StartOptions): Promise<void> {
-  loadRedisProtection(options);
+  loadRedisProtection(options, true);
   const storedPlan = await planFromData(options);
   const fullPlan = planWithHttp(storedPlan ?? clusterPlan(options), options.http);
   let cluster: LocalCluster | undefined;

@@ -1,6 +1,6 @@
 /** `connect`: the client of `raftchart dev` and `raftchart serve --machines`. */
 
-import { knownConnectionOptions } from '../../../../actors/transport/tcp/nodeTcpClientPort.js';
+import { knownConnectionOptions } from '../../../../actors/transport/tcp/nodeTcpClient.js';
 import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
 import type { MachinesByName } from '../../replicate.js';
 import type { MachinesClient } from './machinesClient.js';
