@@ -31,3 +31,9 @@ export type {
 } from '../services/mapReduce/job/jobPlan.js';
 export type { BoardContext, BoardEvent } from '../services/mapReduce/job/jobQueue.js';
 export { mapReduceMachines } from '../services/mapReduce/mapReduceMachines.js';
+export type { Shardable } from '../services/platform/sharding/shardable/shardable.js';
+export type {
+  InstanceResult,
+  InstanceView,
+} from '../services/replicated/model/state/instanceCommand.js';
+export type { ActorCommand, ActorQuery } from '../services/replicated/replicate.js';

@@ -19,7 +19,7 @@ const root = path.resolve(import.meta.dirname, '../..');
 const helpers = `
 type Result<F> = F extends (...args: any) => infer R ? Awaited<R>
   : F extends new (...args: any) => infer R ? R : F;
-type Keys<T> = Exclude<keyof T & string, 'result' | 'release' | 'createWorker' | 'timeline'>;
+type Keys<T> = Exclude<keyof T & string, 'result' | 'versionCode' | 'createWorker' | 'timeline'>;
 type Members<T> = 0 extends 1 & T ? never
   : T extends readonly (infer Item)[] | AsyncIterable<infer Item> ? [Item]
   : T extends { root: object; transition: unknown } | { testPath: unknown } ? never

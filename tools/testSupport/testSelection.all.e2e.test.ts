@@ -110,7 +110,7 @@ it('test:all runs each file of which npm test leaves out a part', () => {
     (file) =>
       /\.(?:test|fixture|contract)\.|testSupport\//u.test(file) && skipsPart.test(textOf(file)),
   );
-  const helpers = /\/testSupport\/(?:sampling|scenarioRows|testSelection.*)\.ts$/u;
+  const helpers = /\btestSupport\/(?:sampling|testSelection.*)\.ts$/u;
   const slowFiles = [...allFiles, ...releaseFiles];
   expect(users).toContain('services/replicated/client/connectionContract.e2e.test.ts');
   expect(users.filter((file) => !helpers.test(file) && !slowFiles.includes(file))).toEqual([]);
