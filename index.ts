@@ -222,6 +222,7 @@ export {
   type RetryOptions,
 } from './services/replicated/step/activity.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/step/machineVersions.js';
+export { ask } from './services/replicated/step/messages/ask.js';
 export {
   type InstanceOptions,
   instance,

@@ -35,6 +35,8 @@ const liveCapabilities = {
   contextFields: 10,
   /** A guard that returns a promise throws, and a new key has no control character. */
   refusedMistakes: 10,
+  /** An instance can ask another, and the command `deliverAsks` carries that between groups. */
+  asks: 10,
   /** Servers without TLS demand that their peers prove the secret of the Raft port. */
   peerProofs: 10,
 } as const;

@@ -5,7 +5,7 @@
  */
 
 import { fieldsOf } from '../machines/xstate/computedEvent.js';
-import { linkDefinitionOf, replyType } from '../machines/xstate/replicatedParts.js';
+import { creatorOf, linkDefinitionOf, replyType } from '../machines/xstate/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -265,7 +265,7 @@ function isInternalDelayAction({ event, sendId }: BuiltInFunction): boolean {
 
 function instanceName(logic: unknown): string | undefined {
   const link = linkDefinitionOf(logic);
-  return link && `instance ${link.machine}`;
+  return link && `${creatorOf(link)} ${link.machine}`;
 }
 
 interface InvokeDefinition {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine, sendTo, spawnChild } from 'xstate';
+import { ask } from '../services/replicated/step/messages/ask.js';
 import { instance } from '../services/replicated/step/messages/instanceLogic.js';
 import { reply } from '../services/replicated/step/messages/reply.js';
 import { chartOf } from './chart.js';
@@ -24,6 +25,12 @@ it('a chart names child instances and replies', () => {
     'instance shipment',
     'ship (instance shipment)',
   ]);
+});
+
+it('a chart names an ask, and lint asks for its onError', () => {
+  const booking = createMachine({ invoke: { src: ask('slot', 'k', { type: 'take' }) } });
+  expect(chartOf(booking).invokes.map(({ name }) => name)).toEqual(['ask slot']);
+  expect(lintMachine(booking).map(({ rule }) => rule)).toEqual(['unhandled-error']);
 });
 
 it('lint accepts an event for a child instance', () => {

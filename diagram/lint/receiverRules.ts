@@ -217,7 +217,8 @@ function eventsPassedTo(name: string, code: unknown): readonly string[] {
 }
 
 function mayReceive(logic: unknown, type: string): boolean {
-  if (linkDefinitionOf(logic) !== undefined) return true;
+  const link = linkDefinitionOf(logic);
+  if (link !== undefined) return link.question === undefined;
   if (!('root' in fieldsOf(logic))) return !isPromiseLogic(logic);
   const states = statesOf(chartOf(logic as AnyStateMachine));
   // An eventless transition sees every event, and can forward it.

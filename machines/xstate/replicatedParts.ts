@@ -1,4 +1,4 @@
-/** Recognizes `reply`, `sendToInstance` and `instance` in a chart, from any copy of raftchart. */
+/** Recognizes `reply`, `sendToInstance`, `instance` and `ask`, from any copy of raftchart. */
 
 /** The type of the event that `reply` emits. */
 export const replyType = 'xstate.replicated.reply';
@@ -10,11 +10,18 @@ export type ChildKey<Input> =
   | string
   | ((args: { readonly input: Input; readonly parentKey: string }) => string);
 
-/** The arguments of `instance`. */
+/** The arguments of `instance` or `ask`. */
 export interface LinkDefinition {
   readonly machine: string;
   readonly key: ChildKey<any> | undefined;
   readonly droppable?: true;
+  /** Set for `ask`. Each field is a value, or a function of `{ context, event }`. */
+  readonly question?: { readonly key: unknown; readonly event: unknown };
+}
+
+/** Returns the name of the function that has created a link's logic. */
+export function creatorOf({ question }: LinkDefinition): 'instance' | 'ask' {
+  return question === undefined ? 'instance' : 'ask';
 }
 
 /** The field is enumerable, because the commands that load charts copy inline logic. */

@@ -131,6 +131,7 @@ const systemKinds = [
   'report',
   'deliver',
   'deliverExtended',
+  'deliverAsks',
   'delivered',
   'linkWait',
   'results',

@@ -42,6 +42,7 @@ const steppingKinds = new Set<unknown>([
   'settle',
   'deliver',
   'deliverExtended',
+  'deliverAsks',
   'repair',
 ]);
 

@@ -106,7 +106,7 @@ describe('the page on errors', () => {
       .match(/(?<=')\w+/gu)!;
 
   it('lists exactly the codes of the source', () => {
-    const pattern = "'(RAFT|ACTIVITY|INSTANCE|MESSAGE|BACKUP)_[A-Z_]+'";
+    const pattern = "'(RAFT|ACTIVITY|ASK|INSTANCE|MESSAGE|BACKUP)_[A-Z_]+'";
     const search = ['grep', '-ohE', pattern, '--', '*.ts', ':!*.*.ts'];
     const cwd = new URL('../..', import.meta.url);
     const used = execFileSync('git', search, { cwd, encoding: 'utf8' }).match(/\w+/gu)!;

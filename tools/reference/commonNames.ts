@@ -9,7 +9,7 @@ import { defaultSettings } from '../../machines/state/settings.js';
 /** All that a newcomer imports. To add a name, move the material of another to the reference. */
 export const recommendedNames: Readonly<Record<string, string>> = {
   raftchart:
-    'replicate activity instance reply WithReply sendToInstance createCluster ' +
+    'replicate activity instance ask reply WithReply sendToInstance createCluster ' +
     'fromReducer bootstrapServer createServer createClient',
   'raftchart/node':
     'serveMachines createMonitoringHandler tlsFiles directoryStore tcpTransport tcpClientPort',
@@ -58,6 +58,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
         'Replicated ReplicatedLogic',
       ),
       topic('instance', 'InstanceOptions', 'LateOutputEvent'),
+      topic('ask'),
       topic(
         'activity',
         'ActivityOptions RetryOptions RateOptions',

@@ -1,6 +1,7 @@
 /** Mutants of deploys: work in flight that reaches the wrong code, is lost, or waits for ever. */
 
 import { deployLaws } from '../searches/cluster/workloads/deploys/deployLaws.js';
+import { askLaw } from '../searches/cluster/workloads/messages/asks.js';
 import { linkLaws } from '../searches/cluster/workloads/messages/children.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
@@ -29,6 +30,16 @@ export const deployMutants: readonly Mutant[] = [
     'The output of a child that has crossed its cancellation is dropped.',
     [linkLaws.lateOutputs],
     ['log/applying/messageDelivery.ts', 'message.isAwaited !== true', 'true'],
+  ),
+  mutant(
+    'asks-share-a-return-address',
+    'All asks of an instance have one id, so a late reply answers the next ask.',
+    [askLaw],
+    [
+      'step/messages/links.ts',
+      '...(question && { isAsk: true })',
+      "...(question && { isAsk: true, id: '' })",
+    ],
   ),
   mutant(
     'forgotten-parent-keeps-children',

@@ -32,7 +32,7 @@ import {
   publicNameOf,
   type VersionCode,
 } from '../../../services/replicated/step/machineVersions.js';
-import { linkedMachinesOf } from '../../../services/replicated/step/validation/validateMachine.js';
+import { linksOf } from '../../../services/replicated/step/validation/validateMachine.js';
 import { filmGroups } from '../../../sim/analysis/runRecording.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import type { GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
@@ -216,7 +216,9 @@ function assertWorkflowsStart(
   samples: readonly (CallFields & { readonly machine: string })[],
 ): void {
   const charts = [...versionCode.machines.values()].map(({ chart }) => chart.original);
-  const children = new Set(charts.flatMap((chart) => [...linkedMachinesOf(chart)]));
+  const children = new Set(
+    charts.flatMap(linksOf).flatMap((it) => (it.question ? [] : it.machine)),
+  );
   for (const [storedName, cause] of versionCode.explicitMachines ?? []) {
     const name = publicNameOf(versionCode, storedName);
     const commands = samples.filter(({ machine }) => machine === name);

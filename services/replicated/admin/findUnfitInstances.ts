@@ -235,7 +235,8 @@ function stoppingChildrenOf(versionCode: VersionCode): string[] {
   for (const parent of parents) {
     for (const logic of childLogicsOf(parent).values()) {
       if (isMachine(logic)) parents.add(logic);
-      else if (logic !== undefined) children.add(linkDefinitionOf(logic)?.machine);
+      else if (linkDefinitionOf(logic)?.question === undefined)
+        children.add(linkDefinitionOf(logic)?.machine);
     }
   }
   return chartSetOf(versionCode)

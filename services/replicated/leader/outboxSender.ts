@@ -24,6 +24,7 @@ import {
 } from '../model/state/outbox.js';
 import type { SystemCommand } from '../model/systemCommand.js';
 import { isExtended } from '../step/messages/links.js';
+import { isAsk } from '../step/messages/questions.js';
 
 /**
  * Executes a command at least once, in `group` or else in the group that owns its shard. A command
@@ -241,8 +242,9 @@ export class OutboxSender {
     ) => void,
   ): void {
     const { machinesVersion, charts } = this.#getStore();
+    const kindWithoutAsks = messages.some(isExtended) ? 'deliverExtended' : 'deliver';
     const command = {
-      kind: messages.some(isExtended) ? 'deliverExtended' : 'deliver',
+      kind: messages.some(isAsk) ? 'deliverAsks' : kindWithoutAsks,
       messages,
       release: machinesVersion,
       charts: charts?.packed.active.id,

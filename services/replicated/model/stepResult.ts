@@ -19,7 +19,7 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry' | 'declined'> 
   readonly fallbacks?: readonly number[] | undefined;
   /** The version of the machines that has made the event. Default: that of the instance. */
   readonly from?: number | undefined;
-  /** Set for a client's event, whose step may reply. A call `withId` stores that reply. */
+  /** Set for a client's event or an ask, whose step may reply. A call `withId` stores that. */
   readonly call?: 'plain' | 'withId';
   /** Set for a client's event that must have no effect unless a transition takes it. */
   readonly rejectsUnhandled?: boolean;

@@ -58,8 +58,8 @@ export type SystemCommand =
   | RelayCommand
   /** Carries messages from the outbox of another group. */
   | {
-      /** A group that would misread one of the messages rejects `deliverExtended`. */
-      readonly kind: 'deliver' | 'deliverExtended';
+      /** A group that would misread one of the messages rejects the kind that they need. */
+      readonly kind: 'deliver' | 'deliverExtended' | 'deliverAsks';
       readonly messages: readonly NumberedMessage[];
       /** The sending group's machine version. A receiving group without a version adopts it. */
       readonly release?: number;
@@ -349,6 +349,7 @@ const parsers: {
       ? command
       : undefined,
   deliverExtended: (command) => parsers.deliver(command as never),
+  deliverAsks: (command) => parsers.deliver(command as never),
   delivered: (command) =>
     Array.isArray(command.watermarks) && command.watermarks.every(isWatermark)
       ? command

@@ -11,6 +11,7 @@ import { clusterSearch, drawClusterSchedule } from './clusterSearch.js';
 import { hostedFaults } from './faults.js';
 import { defaultsSituations } from './workloads/calls/defaults.js';
 import { idSituations } from './workloads/calls/ids.js';
+import { askSituations } from './workloads/messages/asks.js';
 import { creditSituations } from './workloads/messages/credits.js';
 import { restartEndings } from './workloads/operations/restarts.js';
 import { feedSituations } from './workloads/reading/feeds.js';
@@ -52,6 +53,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['feedReaders', ['a feed: a stuck reader was given up']],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['children', creditSituations],
+    ['children', askSituations],
     ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],
     ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
     [

@@ -88,7 +88,7 @@ function withRepeatedDeliveries(
 
 function isDelivery(command: unknown): boolean {
   const kind = storedKindOf(command);
-  return kind === 'deliver' || kind === 'deliverExtended';
+  return kind === 'deliver' || kind === 'deliverExtended' || kind === 'deliverAsks';
 }
 
 /** Acts as the operator who finishes an upgrade, once messages have waited for it for a while. */

@@ -23,7 +23,7 @@ export const turnMsMax = 100;
 const turnMs = 20;
 /** The turn of messages from an outbox, in ms. A call can wait for one from each group. */
 const outboxTurnMs = 2;
-const outboxKinds = new Set<unknown>(['flush', 'deliver', 'deliverExtended']);
+const outboxKinds = new Set<unknown>(['flush', 'deliver', 'deliverExtended', 'deliverAsks']);
 
 type Log = Pick<LogAhead<unknown>, 'term' | 'entryAt' | 'clock'>;
 

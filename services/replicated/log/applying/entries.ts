@@ -176,14 +176,12 @@ export class Entries {
         for (const outcome of command.outcomes) observer?.onOutcome(outcome);
         return activities.settleAll(command.outcomes);
       case 'deliver':
-      case 'deliverExtended': {
+      case 'deliverExtended':
+      case 'deliverAsks': {
         store.machinesVersion ||= context.catalog(command.release ?? 1).version;
         const received = messages.accept(command.messages, command);
         if (received.length === command.messages.length) return undefined;
-        if (
-          command.kind === 'deliverExtended' ||
-          (this.isDivisible(command) && received.length > 0)
-        )
+        if (command.kind !== 'deliver' || (this.isDivisible(command) && received.length > 0))
           return { received: watermarksOf(received) };
         // The sending group then resends them all, and those that were applied are skipped.
         throw new Rejection('overloaded', 'some messages must wait for a later entry; try again');

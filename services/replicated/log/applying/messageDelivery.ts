@@ -28,6 +28,7 @@ import { shortMessageOf } from '../../reads/listing/instanceSummary.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import { publicAddressOf } from '../../step/machineVersions.js';
 import { cancellation, isNotice, type LinkOutcome, stopEvent } from '../../step/messages/links.js';
+import { isAsk } from '../../step/messages/questions.js';
 import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
 import { hasMemoryToHold, type Refusal, type RejectedMessages } from './rejectedMessages.js';
 import type { CoreParts } from './timers.js';
@@ -339,7 +340,9 @@ export class MessageDelivery {
     const result = this.receive(message, heldSinceMs);
     if (result === 'backpressure') return false;
     const refusal = 'handled' in result ? this.refusalOf(message, result) : result;
-    if (refusal === undefined) return true;
+    if (isAsk(message))
+      this.parts.outgoing.answer(message, refusal ?? { replyJson: (result as Draft).replyJson });
+    if (refusal === undefined || isAsk(message)) return true;
     const mayEnterInbox = refusal.reason === 'failed' && refusal.error === undefined;
     return this.#rejected.settle(mayEnterInbox ? this.withIdentity(message) : message, refusal);
   }
@@ -358,7 +361,7 @@ export class MessageDelivery {
         return heldSinceMs === undefined ? { reason: 'failed' } : 'backpressure';
       return steps.applyEvent(
         address,
-        { event, from: message.release },
+        { event, from: message.release, ...(isAsk(message) && { call: 'plain' }) },
         seedOf(context.logTimeMs, address),
         'message',
       );
@@ -471,6 +474,6 @@ function errorTextOf(thrown: unknown): string {
 }
 
 function isMissing(store: InstanceStore, { to, link, create }: Message): boolean {
-  if (link !== undefined) return store.get(to)?.parent?.id !== link.id;
+  if (link !== undefined && link.kind !== 'ask') return store.get(to)?.parent?.id !== link.id;
   return create === false && store.get(to) === undefined && !store.receipts.isKeyUsed(to);
 }

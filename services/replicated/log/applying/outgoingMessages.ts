@@ -15,8 +15,10 @@ import {
   type LinkOutcome,
   successOf,
 } from '../../step/messages/links.js';
+import { isAsk } from '../../step/messages/questions.js';
 import { type MessageEvent, type UndeliveredEvent } from '../../step/messages/sendToInstance.js';
 import { Backpressure } from '../../step/stepRunner.js';
+import { type Answer, answerTo } from './answers.js';
 import type { EntryContext } from './entryContext.js';
 
 export const outboxFullReason =
@@ -127,9 +129,15 @@ export class OutgoingMessages {
     );
   }
 
+  /** Answers an ask. A full outbox takes the answer, or two groups could wait for each other. */
+  answer(ask: Message, answer: Answer): void {
+    const message = answerTo(ask, answer, this.context.catalog());
+    this.#add(this.withMachinesVersion(message, this.context.store.machinesVersion));
+  }
+
   /**
    * Returns true if a retried step has thrown only because it does not handle a child's failure.
-   * The parent then awaits that child, and a start that has failed is sent again.
+   * The parent then awaits that child, and a start or an ask that has failed is sent again.
    */
   retryChild({ onRetry }: Pick<LinkOutcome, 'onRetry'>, thrown: unknown): boolean {
     if (onRetry === undefined || !(thrown instanceof UnhandledActivityError)) return false;
@@ -153,6 +161,7 @@ export class OutgoingMessages {
   returnToSender(message: Message, reason: ReturnReason, original?: Message['original']): void {
     const { from, to, event, senders, isBounce } = message;
     if (isNotice(message) && !isBounce) return;
+    if (isAsk(message)) return this.answer(message, { reason });
     const receiver = publicAddressOf(this.context.catalog(), to);
     const fields = { type: '@undelivered', ...receiver, reason };
     const bounce = isBounce

@@ -36,6 +36,7 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
   purge: 'erasure',
   deliverExtended: 'instanceLinks',
   linkWait: 'instanceLinks',
+  deliverAsks: 'asks',
 };
 
 /**
@@ -46,7 +47,7 @@ export function isSealedAsUnknown(
   { semanticsLevel, isBounded }: InstanceStore,
   command: unknown,
 ): boolean {
-  if (supports(semanticsLevel, 'rejectionReasons') || !isBounded) return false;
+  if (supports(semanticsLevel, 'asks') || !isBounded) return false;
   const capability = capabilityByKind[storedKindOf(command) as SystemCommand['kind']];
   return capability !== undefined && !supports(semanticsLevel, capability);
 }
@@ -58,6 +59,7 @@ function capabilityOf(command: SystemCommand): Capability {
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
   if (name === 'removeFinished' || name === 'discardUntil') return 'safeCalls';
   if (name === 'restored') return 'restoredVersions';
+  if (name === 'deliverAsks') return 'asks';
   if (name === 'feeds') return 'feeds';
   if (name === 'feedProgress' || name === 'trimFeed') return 'feedReaders';
   return name === 'catchUp' ? 'inboxes' : 'basics';

@@ -18,7 +18,10 @@ export function shardOf(machine: string, key: string): number {
  */
 export function shardsOfRequest(request: unknown): readonly number[] {
   const command = fromStored(request) as SystemCommand | undefined;
-  const isDelivery = command?.kind === 'deliver' || command?.kind === 'deliverExtended';
+  const isDelivery =
+    command?.kind === 'deliver' ||
+    command?.kind === 'deliverExtended' ||
+    command?.kind === 'deliverAsks';
   if (isDelivery && Array.isArray(command.messages)) {
     return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
   }

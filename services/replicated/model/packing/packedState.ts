@@ -62,6 +62,8 @@ export type Invocations = readonly [
 export interface Link {
   readonly address: string;
   readonly id: string;
+  /** Set if the other end is the receiver of an ask, and no child. It needs feature level 10. */
+  readonly isAsk?: true;
 }
 
 /** An invoked or spawned actor. It is stored while it runs or another actor refers to it. */
@@ -76,7 +78,7 @@ export interface PackedActor {
   readonly isSynced?: true | undefined;
   /** Set if the actor receives no more events. */
   readonly hasEnded?: true | undefined;
-  /** Set if the actor stands for a child instance. */
+  /** Set if the actor stands for a child instance, or for an ask. */
   readonly link?: Link;
   readonly state?: PackedMachineState;
   readonly snapshot?: Packed;

@@ -140,7 +140,7 @@ export interface InstanceFailure {
   readonly from?: number | undefined;
   /**
    * Set if `event` is the error of a child instance. If the machine still does not handle it,
-   * `retry` waits for the child's repair, or sends this message to start the child.
+   * `retry` waits for the child's repair, or sends this message to start it or to ask again.
    */
   readonly onRetry?: 'wait' | Message;
   readonly timers: readonly Timer[];
@@ -157,7 +157,10 @@ export interface Message {
   readonly event: string;
   /** Set if the message is a bounce: it tells a sender that its message was rejected. */
   readonly isBounce?: true;
-  readonly link?: { readonly kind: 'start' | 'event' | 'cancel' | 'outcome'; readonly id: string };
+  readonly link?: {
+    readonly kind: 'start' | 'event' | 'cancel' | 'ask' | 'outcome';
+    readonly id: string;
+  };
   /** Set if the message must be returned if its receiver does not exist. */
   readonly create?: false;
   /** Set while the message is in an inbox. Below feature level 8, `from` then equals `to`. */
@@ -168,7 +171,7 @@ export interface Message {
   readonly isWakeUp?: true;
   /** Set on a cancellation that ends a child whose chart does not name it. It needs level 10. */
   readonly stops?: true;
-  /** Set on the output of a child that has not received `@cancelled`. */
+  /** Set on the output of a child that has not received `@cancelled`, and on a reply. */
   readonly isAwaited?: true;
   /** Set if the end of a link was parked until a `retry`, which counts for a failure in it too. */
   readonly isRetried?: true;

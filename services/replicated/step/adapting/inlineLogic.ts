@@ -14,6 +14,7 @@ import {
 import { digestOf, formatDigest } from '../../model/state/instance.js';
 import type { ChartSkeleton, InlineSite } from '../../model/state/storedCharts.js';
 import { activityDefinitionOf } from '../activity.js';
+import { writtenInputOf } from '../messages/questions.js';
 import { inPlaceOf } from './matchWork.js';
 
 type Sites = ReadonlyMap<string, InlineSite>;
@@ -51,7 +52,7 @@ export function hashOfLogic(logic: AnyActorLogic): string {
 /** Hashes an invocation's input and transitions. One from a skeleton has that hash in `use`. */
 export function hashOfUse(definition: AnyStateNode['invoke'][number] & { use?: string }): string {
   const { input, onDone, onError, use } = definition;
-  return use ?? hashOfConfig([input, onDone, onError]);
+  return use ?? hashOfConfig([writtenInputOf(input), onDone, onError]);
 }
 
 /** Returns a state's invocations of one named `src` that have no id, if there are several. */

@@ -89,10 +89,12 @@ import { now, reportTransitions, running } from '../../sandbox/stepContext.js';
 import {
   cancellationOf,
   createLink,
+  isChildLink,
   isInvokedIn,
   messageToChild,
   stopEvent,
 } from '../messages/links.js';
+import { questionOf } from '../messages/questions.js';
 import type { ReplyEvent } from '../messages/reply.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { effectsRemedy } from '../validation/validateMachine.js';
@@ -623,7 +625,8 @@ export class ActorSystem implements SystemHost {
       if (!isLastStepChild(member)) return;
       this.#startChild(member);
       const { link, parent } = member;
-      return link && this.#emit(parent!.number, messageToChild(link, 'event', event));
+      if (isChildLink(link)) this.#emit(parent!.number, messageToChild(link, 'event', event));
+      return;
     }
     if (this.#expectsOutcome) {
       [this.#expectsOutcome, this.#outcome] = [false, [target, event]];
@@ -700,20 +703,24 @@ export class ActorSystem implements SystemHost {
   #linkStub(member: ActorRecord): AnyActorLogic {
     const send = (event: EventObject): void => this.#emit(member.parent!.number, event);
     const stub = this.#stub(
-      (event) => member.link && send(messageToChild(member.link, 'event', event)),
+      (event) => isChildLink(member.link) && send(messageToChild(member.link, 'event', event)),
       // `stopChild` removes an actor from its parent's children, and the parent's end does not.
-      () => member.link && send(cancellationOf(member.link, isListed(member) && outlives(member))),
+      () =>
+        isChildLink(member.link) &&
+        send(cancellationOf(member.link, isListed(member) && outlives(member))),
     );
     return { ...stub, start: () => this.#startChild(member) };
   }
 
-  /** Starts the instance that an actor stands for, unless it has been started. */
+  /** Starts or asks the instance that an actor stands for, unless that has been done. */
   #startChild(member: ActorRecord): void {
     if (member.link !== undefined) return;
     const { storedNames } = this.#options;
-    const { machine, key, droppable } = linkDefinitionOf(member.logic!.original)!;
+    const definition = linkDefinitionOf(member.logic!.original)!;
+    const { machine, droppable } = definition;
     const { input } = member.actor.getSnapshot() as { readonly input: unknown };
     try {
+      const question = definition.question && questionOf(machine, input, this.#keepsValues);
       const digest =
         this.#invocations &&
         this.#count(
@@ -726,8 +733,12 @@ export class ActorSystem implements SystemHost {
         input,
         digest,
       };
-      member.link = createLink({ machine: storedNames?.get(machine) ?? machine, key }, invocation);
-      const start = messageToChild(member.link, 'start', { type: 'xstate.init', input });
+      const key = question ? () => question.key : definition.key;
+      const target = { ...definition, machine: storedNames?.get(machine) ?? machine, key };
+      member.link = createLink(target, invocation);
+      const start = question
+        ? messageToChild(member.link, 'ask', question.event)
+        : messageToChild(member.link, 'start', { type: 'xstate.init', input });
       this.#emit(member.parent!.number, { ...start, ...(droppable && { droppable }) });
     } catch (error) {
       this.#stepError ??= asError(error);
@@ -820,7 +831,7 @@ export class ActorSystem implements SystemHost {
       if (!(hostedActor.isRunning(actor) ? isOrphan(member) : isLastStepChild(member))) continue;
       hostedActor.markStopped(actor);
       hostedActor.setSnapshot(actor, ended(actor.getSnapshot(), { status: 'stopped' }));
-      this.#emit(0, cancellationOf(link, outlives(member)));
+      if (isChildLink(link)) this.#emit(0, cancellationOf(link, outlives(member)));
     }
   }
 

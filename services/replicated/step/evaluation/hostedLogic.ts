@@ -8,6 +8,7 @@ import { copierOf, copyPacked, pack, unpack } from '../../model/packing/pack.js'
 import { withErrors } from '../../model/packing/packExtensions.js';
 import { keepingIdentity, link, sharedPathsOf } from '../../model/packing/sharedObjects.js';
 import { running } from '../../sandbox/stepContext.js';
+import { computeQuestionsOf } from '../messages/questions.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { checkDelaysOf } from './checkedDelays.js';
 import { checkGuardsOf } from './checkedGuards.js';
@@ -25,7 +26,7 @@ export type HostedLogic =
     }
   /** Pure logic such as `fromTransition`, which every server runs. */
   | { readonly kind: 'reducer'; readonly original: AnyActorLogic }
-  /** The logic of `instance()`, which stands for another instance. */
+  /** The logic of `instance()` or `ask()`, which stands for another instance. */
   | { readonly kind: 'link'; readonly original: AnyActorLogic }
   /**
    * Logic with side effects, which only the leader runs. The kind is `activity` for `activity()`,
@@ -53,6 +54,7 @@ function hostMachine(original: AnyStateMachine): HostedChart {
   const machine = isolatedCopy(original);
   checkDelaysOf(machine);
   checkGuardsOf(machine);
+  computeQuestionsOf(machine, original);
   const isOrderSensitive = hasEventlessRegion(original.root, false);
   canPlan ??= keepsBehaviour(withPlannedTransitions);
   const logic = canPlan ? withPlannedTransitions(machine) : machine;

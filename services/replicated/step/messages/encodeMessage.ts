@@ -29,7 +29,8 @@ export function encodeMessage(from: string, sent: MessageEvent, catalog: Catalog
 
 function receiverOf({ machine: name, key, link }: MessageEvent, catalog: Catalog): string {
   // A deploy may have removed the machine of a child that has ended.
-  if (link !== undefined && link.kind !== 'start') return addressOf(name, key);
+  if (link !== undefined && link.kind !== 'start' && link.kind !== 'ask')
+    return addressOf(name, key);
   const target = { machine: link === undefined ? storedNameOf(catalog, name) : name, key };
   return addressOf(resolveAddress(target, catalog.machines, 'invalid').machine.name, key);
 }

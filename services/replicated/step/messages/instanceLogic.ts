@@ -14,10 +14,10 @@ export interface InstanceOptions {
   readonly droppable?: boolean | undefined;
 }
 
-/** The event that a parent receives if a child has finished although the parent had stopped it. */
+/** The event for an output or a reply that arrives after its child or its ask was stopped. */
 export interface LateOutputEvent<Output = unknown> {
   readonly type: '@lateOutput';
-  /** The machine name of the child. */
+  /** The machine name of the child, or of the instance that was asked. */
   readonly machine: string;
   readonly key: string;
   readonly output: Output;

@@ -13,6 +13,8 @@
  * | `cancel`  | child  | the parent stops the actor, or is forgotten                  |
  * | `outcome` | parent | the child ends, fails, is forgotten, or cannot start         |
  *
+ * An ask is a link with only two messages; see `questions.ts`.
+ *
  * `applying/linkDelivery.ts` applies them. Invariant: the first outcome that a parent handles
  * ends its actor.
  *
@@ -30,7 +32,7 @@
  * gets the `output` that it returns, and any end other than `done` is a failure.
  */
 import type { AnyEventObject, AnyStateNode } from 'xstate';
-import type { LinkDefinition } from '../../../../machines/xstate/replicatedParts.js';
+import { creatorOf, type LinkDefinition } from '../../../../machines/xstate/replicatedParts.js';
 import { limits } from '../../model/limits.js';
 import { type Packed, pack, unpack } from '../../model/packing/pack.js';
 import { withActors, withErrors } from '../../model/packing/packExtensions.js';
@@ -71,7 +73,8 @@ interface Invocation {
 const inheritedKeyLengthMax = 200;
 
 /** Names the child of an invocation. Call it during the step, with the stored name of `machine`. */
-export function createLink({ machine, key: given }: LinkDefinition, invocation: Invocation): Link {
+export function createLink(definition: LinkDefinition, invocation: Invocation): Link {
+  const { machine, key: given, question } = definition;
   const { parentAddress, actorNumber, input } = invocation;
   const { at, seed } = running.step!.context;
   const id =
@@ -81,19 +84,19 @@ export function createLink({ machine, key: given }: LinkDefinition, invocation: 
   const key: unknown =
     typeof given === 'function' ? given({ input, parentKey }) : (given ?? generated);
   if (typeof key === 'string' && key !== '' && key.length <= limits.keyLengthMax)
-    return { address: addressOf(machine, key), id };
+    return { address: addressOf(machine, key), id, ...(question && { isAsk: true }) };
   const actual = typeof key === 'string' ? `has ${key.length}` : `is of type ${typeof key}`;
   const rule = `a string of 1 to ${limits.keyLengthMax} characters`;
   throw new Rejection(
     'invalid',
-    `the key of instance('${machine}') must be ${rule}, but ${actual}`,
+    `the key of ${creatorOf(definition)}('${machine}') must be ${rule}, but ${actual}`,
   );
 }
 
-/** Returns what a step emits to send a message to its child. */
+/** Returns what a step emits to send a message to its child, or to ask. */
 export function messageToChild(
   { address, id }: Link,
-  kind: 'start' | 'event' | 'cancel',
+  kind: 'start' | 'event' | 'cancel' | 'ask',
   event: AnyEventObject,
 ): MessageEvent {
   return { type: messageType, ...parseAddress(address), event, link: { kind, id } };
@@ -123,18 +126,23 @@ export function linkedActorsOf({ actors = [] }: PackedState): readonly PackedAct
   return actors.filter(({ link, hasEnded }) => link !== undefined && hasEnded !== true);
 }
 
+/** Whether an actor stands for a child instance. Only those take events and cancellations. */
+export function isChildLink(link: Link | undefined): link is Link {
+  return link !== undefined && link.isAsk !== true;
+}
+
 /** Returns the messages for the children that a change outside a step has stopped. */
 export function cancellationsBetween(before: PackedState, after?: PackedState): MessageEvent[] {
   const kept = new Set(after && linkedActorsOf(after).map(({ number }) => number));
   return linkedActorsOf(before).flatMap((it) =>
-    kept.has(it.number) ? [] : cancellationOf(it.link!),
+    kept.has(it.number) || !isChildLink(it.link) ? [] : cancellationOf(it.link),
   );
 }
 
 /** Returns the messages for the children of an instance that a deploy has ended. */
 export function cancellationsAtEnd(before: PackedState, root: AnyStateNode): MessageEvent[] {
-  return linkedActorsOf(before).map((it) =>
-    cancellationOf(it.link!, it.parent === 0 && !isInvokedIn(root, it)),
+  return linkedActorsOf(before).flatMap((it) =>
+    isChildLink(it.link) ? cancellationOf(it.link, it.parent === 0 && !isInvokedIn(root, it)) : [],
   );
 }
 

@@ -54,9 +54,10 @@ type ReplyValue<E> =
   unknown extends DeclaredReply<E, AnyValue> ? AnyValue : DeclaredReply<E, AnyValue>;
 
 /**
- * Creates an action that gives the caller of `execute` a result, as the field `reply`. The value
- * may be a function of `{ context, event }`, and may have up to 65,536 characters of JSON. A call
- * that repeats an `id` gets the same reply. {@link WithReply} declares its type.
+ * Creates an action that gives the caller of `execute` a result, as the field `reply`, or answers
+ * an {@link ask}. The value may be a function of `{ context, event }`, and may have up to 65,536
+ * characters of JSON. A call that repeats an `id` gets the same reply. {@link WithReply} declares
+ * its type.
  *
  * The first reply of a step counts, also that of a child actor. A step without a caller, such as
  * that of a timer, drops its reply. Outside a cluster, the action emits

@@ -4,7 +4,11 @@
  * `enqueueActions` and logic that `spawn` starts are only known at run time, and are checked then.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
-import { linkDefinitionOf } from '../../../../machines/xstate/replicatedParts.js';
+import {
+  creatorOf,
+  type LinkDefinition,
+  linkDefinitionOf,
+} from '../../../../machines/xstate/replicatedParts.js';
 import { isTooDeep, tooDeepText } from '../../../../machines/xstate/stateNodes.js';
 import {
   type BuiltInFunction,
@@ -41,17 +45,17 @@ export function validateMachine(
   return new MachineValidator({ name, effects, visited: new Set() }, machine).findings;
 }
 
-/** Returns the names in the calls of `instance()` by a machine and by its nested machines. */
-export function linkedMachinesOf(root: AnyStateMachine): ReadonlySet<string> {
-  const [machines, names] = [new Set([root]), new Set<string>()];
+/** Returns the calls of `instance()` and `ask()` by a machine and by its nested machines. */
+export function linksOf(root: AnyStateMachine): readonly LinkDefinition[] {
+  const [machines, links] = [new Set([root]), [] as LinkDefinition[]];
   for (const machine of machines) {
     for (const logic of childLogicsOf(machine).values()) {
       const link = logic && linkDefinitionOf(logic);
-      if (link) names.add(link.machine);
+      if (link) links.push(link);
       else if (isMachine(logic)) machines.add(logic);
     }
   }
-  return names;
+  return links;
 }
 
 /** Finds the places in a machine and its children where only their order tells work apart. */
@@ -94,20 +98,21 @@ function repeatedIn(texts: readonly string[]): ReadonlySet<string> {
   return new Set(texts.filter((text, n) => texts.indexOf(text) < n));
 }
 
-/** Finds the calls of `instance()` that name none of these machines. */
+/** Finds the calls of `instance()` and `ask()` that name none of these machines. */
 export function unknownLinksIn(
   name: string,
   root: AnyStateMachine,
   known: readonly string[],
 ): readonly Finding[] {
-  return [...linkedMachinesOf(root)]
-    .filter((child) => !known.includes(child))
-    .map((child) => ({
-      machine: name,
-      state: root.id,
-      reason: `instance('${child}') names an unknown machine`,
-      remedy: `pass it to replicate(), or use one of ${known.join(', ')}`,
-    }));
+  const calls = linksOf(root)
+    .filter(({ machine }) => !known.includes(machine))
+    .map((link) => `${creatorOf(link)}('${link.machine}')`);
+  return [...new Set(calls)].map((call) => ({
+    machine: name,
+    state: root.id,
+    reason: `${call} names an unknown machine`,
+    remedy: `pass it to replicate(), or use one of ${known.join(', ')}`,
+  }));
 }
 
 /** Whether a machine uses a feature that requires version 4 of the step semantics. */

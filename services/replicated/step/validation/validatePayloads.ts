@@ -51,8 +51,11 @@ function assertActorFunctions(actors: unknown, path: string, machine: AnyStateMa
     for (const field of entriesOf(parts, actorPath, ['input', 'output', 'error', 'checkpoint'])) {
       assertFunction(field);
       if (field[0] !== 'input' || links.includes(undefined)) continue;
-      const remedy = `use migratePayloads.${links[0]!.machine}.input`;
-      throw new RangeError(`${actorPath}.input: a child instance converts its input; ${remedy}`);
+      const { machine: other, question } = links[0]!;
+      const rule = question
+        ? `the receiver of an ask converts its event; use migratePayloads.${other}.events`
+        : `a child instance converts its input; use migratePayloads.${other}.input`;
+      throw new RangeError(`${actorPath}.input: ${rule}`);
     }
   }
 }

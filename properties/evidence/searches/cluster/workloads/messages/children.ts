@@ -1,6 +1,7 @@
 /**
  * Parents spawn and stop child instances. Meanwhile both sides fail, pause and are forgotten. A
- * deploy changes the unit of their payloads. Most runs also have the program of `credits.ts`.
+ * deploy changes the unit of their payloads. Most runs also have the programs of `credits.ts` and
+ * `asks.ts`.
  */
 
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
@@ -14,6 +15,7 @@ import type { Dice } from '../../../../../../testSupport/runs/dice.js';
 import { Violated } from '../../../../../../testSupport/runs/programChecks.js';
 import type { HostCluster } from '../../hostCluster.js';
 import type { Workload, World } from '../../world.js';
+import { askLaw, askMachines, playAsks } from './asks.js';
 import { CreditRun, creditLaw, creditMachines } from './credits.js';
 
 export const linkLaws = {
@@ -177,9 +179,15 @@ function linkMachines(
 }
 
 export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Workload {
-  const { hasCredits } = { hasCredits: isAlone || !dice.oneIn(3), ...given };
+  const { hasCredits, hasAsks } = {
+    hasCredits: isAlone || !dice.oneIn(3),
+    hasAsks: true,
+    ...given,
+  };
   const credits = new CreditRun();
-  const others = hasCredits ? creditMachines(() => credits.isBroken) : {};
+  const others = hasCredits
+    ? { ...creditMachines(() => credits.isBroken), ...(hasAsks && askMachines()) }
+    : {};
   const cleansUp = !dice.oneIn(3);
   let run: LinkRun | undefined;
   const code = (edition: number) =>
@@ -189,7 +197,11 @@ export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Wor
   return {
     code,
     onStart: (process) => credits.observe(process),
-    programs: { [linkLaws.outcomes]: play, [creditLaw]: (world) => credits.play(world, code(0)) },
+    programs: {
+      [linkLaws.outcomes]: play,
+      [creditLaw]: (world) => credits.play(world, code(0)),
+      ...(hasAsks && { [askLaw]: (world: World) => playAsks(world, code(0)) }),
+    },
   };
 }
 
