@@ -10,9 +10,8 @@ import { defaultSettings } from '../../machines/state/settings.js';
 export const recommendedNames: Readonly<Record<string, string>> = {
   raftchart:
     'replicate activity instance ask reply WithReply sendToInstance createCluster ' +
-    'fromReducer bootstrapServer createServer createClient',
-  'raftchart/node':
-    'serveMachines createMonitoringHandler tlsFiles directoryStore tcpTransport tcpClientPort',
+    'fromReducer bootstrapServer createServer',
+  'raftchart/node': 'serveMachines createMonitoringHandler tlsFiles directoryStore tcpTransport',
   'raftchart/client': 'connect RaftError',
   'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
   'raftchart/recipes': 'lock acquire election lead cron every runCron',
