@@ -81,8 +81,8 @@ describe('an app', () => {
 
   it('may be saved with a byte-order mark', async () => {
     const program = 'export const map = () => [["k", 1]]; export const reduce = () => "ä";';
-    writeFileSync(inFolder('marked.js'), `\ufeff${program}`);
-    const run = workplace.run('mapreduce', 'run', '--app', 'marked.js', '--out', 'windows', 'words');
+    writeFileSync(inFolder('bom.js'), `\ufeff${program}`);
+    const run = workplace.run('mapreduce', 'run', '--app', 'bom.js', '--out', 'windows', 'words');
     expect(`${run.stderr}${await run.ended}`).toBe('0');
     expect(readOutputs(inFolder('windows'))).toEqual(['k ä']);
   });
