@@ -13,7 +13,7 @@ import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
 import { run as overloadActors } from './overload/actors.js';
 import { run as overloadStore } from './overload/store.js';
 import { run as redis } from './redis/redis.js';
-import { run as regression } from './regression.js';
+import { run as regression, runOrders as regressionOrders } from './regression.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
 import { run as instancesCapacity } from './size/instanceCapacity.js';
@@ -44,6 +44,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   failoverBacklogs,
   redis,
   regression,
+  regressionOrders,
   shards,
   hostile,
   testing,

@@ -16,8 +16,9 @@ import { processCpuSeconds } from './cpuTime.js';
 import { makeBenchFolder } from './harness/processes.js';
 import { buildRelease, previousRelease } from './harness/release.js';
 import { type Load, measure, type SystemName, withSystems } from './instances/instances.js';
+import { event, eventWithId, workflow } from './instances/operations.js';
 import { range, thisCheckout } from './instances/systems/system.js';
-import { printTargets } from './instances/targets.js';
+import { printAims, printTargets, type Target } from './instances/targets.js';
 import { median } from './percentile.js';
 import { formatNumber, type Print, tableLines } from './table.js';
 
@@ -32,10 +33,42 @@ const storeLoads: Readonly<Record<string, Workload>> = {
 };
 
 const actorLoads: Readonly<Record<string, Load>> = {
-  events: ['event', 64, 6, ['baseline']],
-  'one event': ['event', 1, 3, ['baseline']],
-  workflows: ['workflow', 64, 8, ['baseline']],
-  'one workflow': ['workflow', 1, 2, ['baseline']],
+  events: [event, 64, 6, ['baseline']],
+  'one event': [event, 1, 3, ['baseline']],
+  workflows: [workflow, 64, 8, ['baseline']],
+  'one workflow': [workflow, 1, 2, ['baseline']],
+};
+
+/** Loads with realistic states. */
+const orderLoads: Readonly<Record<string, Load>> = {
+  'events, tiny': [eventWithId('small'), 64, 3, ['baseline']],
+  'events, 4 kB': [eventWithId('order'), 64, 1, ['baseline']],
+  'events, 40 kB': [eventWithId('largeOrder'), 64, 1, ['baseline']],
+  'events, 40 kB, index': [eventWithId('indexedOrder'), 64, 0.5, ['baseline']],
+  'events, 40 kB, dates': [eventWithId('datedOrder'), 64, 0.5, ['baseline']],
+  'events, 40 kB, appending': [eventWithId('growingOrder'), 64, 0.5, ['baseline']],
+  'events, 4 kB, 20,000 instances': [eventWithId('manyOrders'), 64, 0.5, ['baseline']],
+  'workflows, among orders': [workflow, 64, 2, ['baseline']],
+  'children, 10 a parent': [{ kind: 'children', width: 10 }, 8, 1, ['baseline']],
+  'children, 500 a parent': [{ kind: 'children', width: 500 }, 1, 0, ['baseline']],
+  'starts, 40 kB': [{ kind: 'start', kilobytes: 40 }, 64, 0.5, ['baseline']],
+};
+
+/** A row with one figure for each load of events. The other loads add instances as they run. */
+const memoryRow = 'resident MB of the servers';
+
+/** The ratios to 0.8.0 that this release aims at. */
+const aims: Readonly<Record<string, number>> = {
+  'events, tiny': 1,
+  'events, 4 kB': 0.8,
+  'events, 40 kB': 0.5,
+  'events, 40 kB, index': 0.5,
+  'events, 40 kB, dates': 0.5,
+  'events, 40 kB, appending': 0.55,
+  'events, 4 kB, 20,000 instances': 0.8,
+  'workflows, among orders': 1,
+  'starts, 40 kB': 0.5,
+  [memoryRow]: 1,
 };
 
 const roundCount = 5;
@@ -44,14 +77,45 @@ const storeWarmUpMs = 3_000;
 const ratioMax = 1.1;
 
 export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
+  const baseline = await findBaseline(print);
+  const isMet = compareCosts(print, [
+    ...(await inBothOrders(baseline, (first, second) => storeCosts(first, second, roundMs))),
+    ...(await inBothOrders(baseline, (...both) => actorCosts(both, actorLoads, roundMs))),
+  ]);
+  return (await compareOrders(print, baseline, roundMs / 2)) && isMet;
+}
+
+/** Runs only the loads with realistic states. */
+export async function runOrders(print: Print, roundMs = 300): Promise<boolean> {
+  return compareOrders(print, await findBaseline(print), roundMs);
+}
+
+async function findBaseline(print: Print): Promise<string> {
   const chosen = process.env['BENCH_BASELINE'];
   const baseline = resolve(chosen ?? (await buildRelease(previousRelease.version)).folder);
   assert(existsSync(join(baseline, 'dist/index.js')), `${baseline} is not a built checkout`);
   print(`The baseline is ${chosen ?? `release ${previousRelease.version}`}.`);
-  return compareCosts(print, [
-    ...(await inBothOrders(baseline, (first, second) => storeCosts(first, second, roundMs))),
-    ...(await inBothOrders(baseline, (first, second) => actorCosts(first, second, roundMs))),
+  return baseline;
+}
+
+async function compareOrders(print: Print, baseline: string, roundMs: number): Promise<boolean> {
+  const costs = await inBothOrders(baseline, (...both) => actorCosts(both, orderLoads, roundMs));
+  const isMet = compareCosts(print, costs);
+  const rowOf = (load: string): Costs => costs.find(([name]) => name === load)!;
+  const [narrow, wide] = [rowOf('children, 10 a parent'), rowOf('children, 500 a parent')];
+  printAims(print, [
+    ...Object.entries(aims).map(
+      ([load, aim]): Target => [`${load}, over 0.8.0`, ratioOf(rowOf(load)), '≤', aim],
+    ),
+    ['a child among 500, over one among 10', median(wide[1]) / median(narrow[1]), '≤', 2],
   ]);
+  return isMet;
+}
+
+function ratioOf([load, own, baseline]: Costs): number {
+  const ratio = median(own.map((figure, round) => figure / baseline[round]!));
+  assert(ratio > 0, `${load}: no processor time was measured`);
+  return ratio;
 }
 
 /** Measures with each checkout in first place, and returns the mean of the two runs. */
@@ -75,14 +139,10 @@ export function compareCosts(print: Print, costs: readonly Costs[]): boolean {
     load,
     ...sides.map((s) => formatNumber(median(s))),
   ]);
-  for (const line of tableLines(['load', 'µs', 'µs of the baseline'], rows)) print(`  ${line}`);
+  for (const line of tableLines(['load', 'µs or MB', 'baseline'], rows)) print(`  ${line}`);
   return printTargets(
     print,
-    costs.map(([load, own, baseline]) => {
-      const ratio = median(own.map((micros, round) => micros / baseline[round]!));
-      assert(ratio > 0, `${load}: no processor time was measured`);
-      return [`${load}: processor time, over the baseline`, ratio, '≤', ratioMax];
-    }),
+    costs.map((row) => [`${row[0]}, over the baseline`, ratioOf(row), '≤', ratioMax]),
   );
 }
 
@@ -148,19 +208,28 @@ async function measureStores(
 }
 
 /** Measures the servers together with the client, which uses `connect`. */
-async function actorCosts(first: string, second: string, roundMs: number): Promise<Costs[]> {
+async function actorCosts(
+  [first, second]: readonly [string, string],
+  loads: Readonly<Record<string, Load>>,
+  roundMs: number,
+): Promise<Costs[]> {
   const options = { serverCount: 3, watches: true };
   const systems = [
     ['raftchart', { ...options, checkout: first }],
     ['baseline', { ...options, checkout: second }],
   ] as const;
   const costs: Costs[] = [];
+  const megabytes = { raftchart: [] as number[], baseline: [] as number[] };
   await withSystems(systems, async (clients) => {
-    for (const [name, load] of Object.entries(actorLoads)) {
+    for (const [name, load] of Object.entries(loads)) {
       const results = await measure(clients, load, roundMs, roundCount);
       const microsOf = (side: SystemName) => results.get(side)!.map((round) => round.totalMicros);
       costs.push([name, microsOf('raftchart'), microsOf('baseline')]);
+      if (loads !== orderLoads || load[0].kind !== 'event') continue;
+      for (const [side] of systems)
+        megabytes[side].push((await clients.get(side)!.call('residentBytes')) / 1e6);
     }
   });
+  if (loads === orderLoads) costs.push([memoryRow, megabytes.raftchart, megabytes.baseline]);
   return costs;
 }

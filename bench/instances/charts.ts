@@ -7,6 +7,8 @@ export interface Turn {
   readonly type: 'turn';
   /** Fields to add to the context. */
   readonly data?: object;
+  /** A line to append to the context's `lines`. */
+  readonly line?: object;
 }
 
 export interface TurnstileContext {
@@ -18,6 +20,7 @@ export interface TurnstileContext {
 export function createTurnstile(library: typeof xstate): xstate.AnyStateMachine {
   const actions = library.assign(({ context, event }) => ({
     ...(event as Turn).data,
+    ...((event as Turn).line && { lines: [...context.lines, (event as Turn).line] }),
     turns: (context.turns as number) + 1,
   }));
   return library.createMachine({
@@ -75,6 +78,35 @@ export function createAlarm(src: xstate.AnyActorLogic): xstate.AnyStateMachine {
     } as never,
     { delays: { due: ({ context }) => Math.max(0, context.dueMs - Date.now()) } },
   );
+}
+
+/** A machine that keeps its input. */
+export const order: xstate.AnyStateMachine = createMachine({
+  context: ({ input }: any) => ({ lines: input.lines }),
+});
+
+/** A child that ends with its first timer. */
+export const job: xstate.AnyStateMachine = createMachine({
+  initial: 'working',
+  states: { working: { after: { 1: 'end' } }, end: { type: 'final' } },
+});
+
+/** Creates a machine that spawns `input.width` children, and outputs how many have ended. */
+export function createBatch(child: xstate.AnyActorLogic): xstate.AnyStateMachine {
+  const entry = xstate.enqueueActions(({ context, enqueue }: any) => {
+    for (let n = 0; n < context.width; n++) enqueue.spawnChild('child', { id: `child${n}` });
+  });
+  const actions = assign({ count: ({ context }: any) => context.count + 1 });
+  const always = { guard: ({ context }: any) => context.count === context.width, target: 'end' };
+  return setup({ actors: { child } }).createMachine({
+    context: ({ input }: any) => ({ width: input.width, count: 0 }),
+    initial: 'waiting',
+    states: {
+      waiting: { entry, on: { 'xstate.done.actor.*': { actions } }, always },
+      end: { type: 'final' },
+    },
+    output: ({ context }: any) => context.count,
+  } as never) as unknown as xstate.AnyStateMachine;
 }
 
 /** What the rivals store of a snapshot. */

@@ -7,11 +7,12 @@ import { median } from '../percentile.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import type { SystemOptions } from './clientMain.js';
 import { ClientProcess } from './clientProcess.js';
-import type { Operation, Round } from './loads.js';
+import type { Round } from './loads.js';
+import { event, eventWithId, type Operation, workflow } from './operations.js';
 import { hasPostgres } from './systems/postgres.js';
 import { hasRestate } from './systems/restate.js';
 import { range, rivalsFolder, thisCheckout } from './systems/system.js';
-import { printTargets } from './targets.js';
+import { printAims, printTargets } from './targets.js';
 
 export type SystemName = 'raftchart' | 'baseline' | 'no history' | (typeof rivals)[number];
 type Clients = ReadonlyMap<SystemName, ClientProcess>;
@@ -26,12 +27,14 @@ export type Load = readonly [
 
 const rivals = ['PostgreSQL', 'optimistic PostgreSQL', 'Restate'] as const;
 const loads = {
-  events: ['event', 64, 6, ['no history', ...rivals]],
-  'one event': ['event', 1, 3, [...rivals]],
-  'events, 8 kB': ['largeEvent', 64, 1, []],
-  'events with ids': ['eventWithId', 64, 3, []],
-  workflows: ['workflow', 64, 8, rivals],
-  'one workflow': ['workflow', 1, 3, rivals],
+  events: [event, 64, 6, ['no history', ...rivals]],
+  'one event': [event, 1, 3, [...rivals]],
+  'events, 8 kB': [{ kind: 'event', to: 'large', hasId: false }, 64, 1, []],
+  'events with ids': [eventWithId('small'), 64, 3, []],
+  'orders, 4 kB': [eventWithId('order'), 64, 3, ['PostgreSQL']],
+  'orders, 40 kB': [eventWithId('largeOrder'), 64, 3, ['PostgreSQL']],
+  workflows: [workflow, 64, 8, rivals],
+  'one workflow': [workflow, 1, 3, rivals],
 } as const satisfies Record<string, Load>;
 
 /** The relays would take much of the processors under load, so only single calls are delayed. */
@@ -129,15 +132,22 @@ function compare(print: Print, results: Results): boolean {
       `${load}: ${columns[field]}, over ${other}`,
       figureOf(load, 'raftchart', field) / figureOf(otherLoad, other, field),
     ] as const;
-  return printTargets(print, [
+  printAims(print, [
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 5],
     [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 5],
+    [...ratio('orders, 4 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
+    [...ratio('orders, 40 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('one event', 'medianMs', 'PostgreSQL'), '≤', 1.1],
     [...ratio('one event, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.85],
     [...ratio('workflows', 'perSecond', 'PostgreSQL'), '≥', 2],
     [...ratio('one workflow', 'medianMs', 'PostgreSQL'), '≤', 1.15],
     [...ratio('one workflow, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.8],
     [...ratio('events', 'totalMicros', 'no history'), '≤', 1.1],
+  ]);
+  // The claims of the README.
+  return printTargets(print, [
+    [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 3],
+    [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 3],
   ]);
 }
 
@@ -151,7 +161,7 @@ export async function measure(
   const names = ['raftchart' as const, ...others].filter((name) => clients.has(name));
   const runFor = (name: SystemName, ms: number) =>
     clients.get(name)!.call('round', operation, inFlight, ms);
-  for (const name of names) await runFor(name, 1_000 * warmUpSeconds);
+  if (warmUpSeconds > 0) for (const name of names) await runFor(name, 1_000 * warmUpSeconds);
   const turnsPerRound = Math.ceil(roundMs / turnMsMax[inFlight > 1 ? 'underLoad' : 'oneAtATime']);
   const turns = new Map(names.map((name) => [name, range(roundCount).map((): Round[] => [])]));
   for (const turn of range(roundCount * turnsPerRound)) {

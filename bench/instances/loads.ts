@@ -5,16 +5,23 @@ import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/basics/arrays.js';
 import { machineCpuSeconds, processCpuSeconds, residentBytes, treeCpuSeconds } from '../cpuTime.js';
 import { median } from '../percentile.js';
-import type { Turn } from './charts.js';
+import {
+  lineOf,
+  linesOf,
+  linesPerKilobyte,
+  type Operation,
+  type PopulationName,
+  populations,
+  turn,
+  turnWithData,
+} from './operations.js';
 import type { Raftchart } from './systems/raftchart.js';
 import { range, type System, untilSuccess } from './systems/system.js';
-
-export type Operation = 'event' | 'eventWithId' | 'largeEvent' | 'workflow';
 
 export interface Round {
   readonly perSecond: number;
   readonly medianMs: number;
-  /** The processor time of an operation in µs: in the servers, and together with the client. */
+  /** The processor time of an operation or child in µs: in the servers, and with the client. */
   readonly serverMicros: number;
   readonly totalMicros: number;
   /** How many processors all other processes of the machine have used meanwhile. */
@@ -34,16 +41,6 @@ export interface IdleFigures {
   readonly restartCpuSeconds: number;
 }
 
-const turnstileCount = 1_000;
-const turn: Turn = { type: 'turn' };
-const linesPerKilobyte = 13;
-
-/** Returns an event that adds the lines of an order to the context. */
-function turnWithData(kilobytes: number): Turn {
-  const lineOf = (n: number) => ({ article: randomUUID(), quantity: n, cents: 199 * n });
-  return { ...turn, data: { lines: range(kilobytes * linesPerKilobyte).map(lineOf) } };
-}
-
 /** Runs `operation` for the numbers below `count`, with 64 in flight. */
 async function repeat(count: number, operation: (n: number) => Promise<unknown>): Promise<void> {
   let next = 0;
@@ -56,16 +53,20 @@ async function repeat(count: number, operation: (n: number) => Promise<unknown>)
 export class Loads {
   readonly #system: System;
   /** How many operations have begun. */
-  readonly #counts = { small: 0, large: 0, workflows: 0 };
+  readonly #counts = { workflows: 0, batches: 0, orders: 0 };
+  /** How many events each population has been sent. */
+  readonly #eventCounts = new Map<PopulationName, number>();
+  /** The input of all starts, since creating one costs a good part of a start. */
+  #lines: readonly object[] = [];
 
   constructor(system: System) {
     this.#system = system;
   }
 
   async round(operation: Operation, inFlight: number, durationMs: number): Promise<Round> {
-    if (operation === 'largeEvent' && this.#counts.large === 0)
-      await repeat(turnstileCount, () => this.#send('large', turnWithData(8)));
-    if (this.#counts.small === 0) await repeat(turnstileCount, () => this.#send('small', turn));
+    if (operation.kind === 'event' && !this.#eventCounts.has(operation.to))
+      await repeat(populations[operation.to].count, () => this.#send(operation.to));
+    if (operation.kind === 'start') this.#lines = linesOf(operation.kilobytes);
     const latencies: number[] = [];
     const before = this.#usage();
     const startMs = performance.now();
@@ -80,25 +81,35 @@ export class Loads {
     const after = this.#usage();
     const servers = after.servers - before.servers;
     const total = servers + after.client - before.client;
+    const count = latencies.length * (operation.kind === 'children' ? operation.width : 1);
     return {
       perSecond: latencies.length / seconds,
       medianMs: median(latencies),
-      serverMicros: (1e6 * servers) / latencies.length,
-      totalMicros: (1e6 * total) / latencies.length,
+      serverMicros: (1e6 * servers) / count,
+      totalMicros: (1e6 * total) / count,
       otherCores: Math.max(0, after.machine - before.machine - total) / seconds,
     };
   }
 
-  /** Throws unless every turnstile has counted each event once, and every workflow is stored. */
+  /** Returns the resident memory of all servers. */
+  residentBytes(): Promise<number> {
+    const sizes = this.#system.processes.map(({ pid }) => residentBytes(pid!));
+    return Promise.resolve(sizes.reduce((sum, bytes) => sum + bytes));
+  }
+
+  /** Throws unless every turnstile has counted each event once, and everything else is stored. */
   async verify(): Promise<void> {
-    for (const size of ['small', 'large'] as const) {
-      const count = this.#counts[size];
-      await repeat(Math.min(count, turnstileCount), async (n) => {
-        const { turns, lines = [] } = await this.#system.read(`${size}${n}`);
-        assert.equal(turns, Math.ceil((count - n) / turnstileCount));
-        assert.equal(lines.length, size === 'large' ? 8 * linesPerKilobyte : 0);
+    for (const [name, eventCount] of this.#eventCounts) {
+      const { count, kilobytes, appends, isIndexed } = populations[name];
+      await repeat(count, async (n) => {
+        const { turns, lines = [] } = await this.#system.read(`${name}${n}`, isIndexed);
+        assert.equal(turns, Math.ceil((eventCount - n) / count));
+        assert.equal(lines.length, kilobytes * linesPerKilobyte + (appends ? turns - 1 : 0));
       });
     }
+    const { orders } = this.#counts;
+    if (orders > 0)
+      assert.equal(await (this.#system as Raftchart).count({ machine: 'order' }), orders);
     assert.equal(await this.#system.countFinishedWorkflows(), this.#counts.workflows);
   }
 
@@ -149,14 +160,28 @@ export class Loads {
   }
 
   async #run(operation: Operation): Promise<void> {
-    if (operation === 'workflow')
-      assert.equal(await this.#system.runWorkflow(`flow${this.#counts.workflows++}`), 3);
-    else if (operation === 'largeEvent') await this.#send('large', turn);
-    else await this.#send('small', turn, operation === 'event' ? undefined : randomUUID());
+    const [system, counts] = [this.#system as Raftchart, this.#counts];
+    if (operation.kind === 'event')
+      await this.#send(operation.to, operation.hasId ? randomUUID() : undefined);
+    else if (operation.kind === 'workflow')
+      assert.equal(await system.runWorkflow(`flow${counts.workflows++}`), 3);
+    else if (operation.kind === 'start')
+      await system.startOrder(`order${counts.orders++}`, this.#lines);
+    else
+      assert.equal(
+        await system.runBatch(`batch${counts.batches++}`, operation.width),
+        operation.width,
+      );
   }
 
-  #send(size: 'small' | 'large', event: Turn, id?: string): Promise<unknown> {
-    return this.#system.send(`${size}${this.#counts[size]++ % turnstileCount}`, event, id);
+  /** Sends an event to the next instance of a population. Its first event brings the lines. */
+  #send(name: PopulationName, id?: string): Promise<unknown> {
+    const { count, kilobytes, hasDates, appends, isIndexed } = populations[name];
+    const n = this.#eventCounts.get(name) ?? 0;
+    this.#eventCounts.set(name, n + 1);
+    const later = appends ? { ...turn, line: lineOf(n) } : turn;
+    const event = n < count ? turnWithData(kilobytes, hasDates) : later;
+    return this.#system.send(`${name}${n % count}`, event, id, isIndexed);
   }
 
   /** Returns the processor time so far, in seconds. */

@@ -6,11 +6,25 @@ export type Target = readonly [name: string, ratio: number, relation: '≥' | '�
 
 /** Returns whether no target was missed. */
 export function printTargets(print: Print, targets: readonly Target[]): boolean {
+  return printRatios(print, targets, 'target', 'MISSED');
+}
+
+/** Prints targets for which a benchmark does not fail. */
+export function printAims(print: Print, aims: readonly Target[]): void {
+  printRatios(print, aims, 'aim', 'not reached');
+}
+
+function printRatios(
+  print: Print,
+  targets: readonly Target[],
+  title: string,
+  miss: string,
+): boolean {
   const rows = targets.map(([name, ratio, relation, limit]) => {
-    const verdict = (relation === '≥' ? ratio >= limit : ratio <= limit) ? 'met' : 'MISSED';
+    const verdict = (relation === '≥' ? ratio >= limit : ratio <= limit) ? 'met' : miss;
     return [name, formatNumber(ratio), relation + limit, Number.isNaN(ratio) ? 'skipped' : verdict];
   });
   print('');
-  for (const line of tableLines(['target', 'ratio', 'limit', ''], rows)) print(`  ${line}`);
-  return rows.every((row) => row.at(-1) !== 'MISSED');
+  for (const line of tableLines([title, 'ratio', 'limit', ''], rows)) print(`  ${line}`);
+  return rows.every((row) => row.at(-1) !== miss);
 }

@@ -23,11 +23,15 @@ export interface Raftchart extends System {
   /** Starts the servers again after `kill`. */
   restart(): void;
   count(filter: ListOptions): Promise<number>;
+  /** Runs a parent of `width` children, and resolves with the number of their outcomes. */
+  runBatch(key: string, width: number): Promise<number>;
+  startOrder(key: string, lines: readonly object[]): Promise<unknown>;
   setAlarm(key: string, dueMs: number): Promise<unknown>;
   /** Returns how late each alarm has started its activity, in ms. */
   lateness(): Promise<number[]>;
 }
 
+const timeoutMs = 120_000;
 const machinesPath = fileURLToPath(new URL('raftchartMachines.js', import.meta.url));
 
 export async function startRaftchart(options: RaftchartOptions): Promise<Raftchart> {
@@ -55,17 +59,25 @@ export async function startRaftchart(options: RaftchartOptions): Promise<Raftcha
   // Connect to the leader, as the client of PostgreSQL connects to the primary.
   const { id: leaderId } = await untilSuccess(processes, () => poller.converged());
   const leader = addresses[layout.servers.findIndex(({ id }) => id === leaderId)];
-  const client = await connect(leader, { timeoutMs: 120_000 });
+  const client = await connect(leader, { timeoutMs });
   const actor = (machine: string, key: string): any => machines.actor(client, machine, key);
+  const turnstile = (key: string, isIndexed = false): any =>
+    actor(isIndexed ? 'indexed' : 'turnstile', key);
   const count: Raftchart['count'] = async (filter) => (await machines.count(client, filter)).total;
   // A start succeeds once the cluster has reached its feature level.
   await untilSuccess(processes, () => actor('turnstile', 'probe').start());
   await actor('turnstile', 'probe').forget();
   return {
     processes,
-    send: async (key, event, id) =>
-      (await actor('turnstile', key).execute(event, { id })).snapshot.context,
-    read: async (key) => (await actor('turnstile', key).read()).context,
+    send: async (key, event, id, isIndexed) =>
+      (await turnstile(key, isIndexed).execute(event, { id })).snapshot.context,
+    read: async (key, isIndexed) => (await turnstile(key, isIndexed).read()).context,
+    async runBatch(key, width) {
+      const batch = actor('batch', key);
+      await batch.start({ input: { width }, timeoutMs });
+      return (await batch.result()).output;
+    },
+    startOrder: (key, lines) => actor('order', key).start({ input: { lines }, timeoutMs }),
     async runWorkflow(key) {
       const workflow = actor('workflow', key);
       if (watches === true) return toPromise(createActor(workflow, { input: {} }).start());

@@ -10,9 +10,9 @@ import type { Turn, TurnstileContext } from '../charts.js';
 
 export interface System {
   readonly processes: readonly ManagedProcess[];
-  /** Sends an event to a turnstile. Only raftchart is given an `id`. */
-  send(key: string, event: Turn, id?: string): Promise<TurnstileContext>;
-  read(key: string): Promise<TurnstileContext>;
+  /** Sends an event to a turnstile. Only raftchart uses `id` and `isIndexed`. */
+  send(key: string, event: Turn, id?: string, isIndexed?: boolean): Promise<TurnstileContext>;
+  read(key: string, isIndexed?: boolean): Promise<TurnstileContext>;
   /** Runs a workflow, and resolves with its output. */
   runWorkflow(key: string): Promise<number>;
   countFinishedWorkflows(): Promise<number>;
