@@ -2,7 +2,8 @@
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { limits } from '../../model/limits.js';
-import { copyPacked, unpack } from '../../model/packing/pack.js';
+import type { Packed } from '../../model/packing/pack.js';
+import { PackedInput } from '../../model/packing/packedInput.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { isTemporary, Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
@@ -40,7 +41,7 @@ import type { Delivery, Draft } from '../../model/stepResult.js';
 import { parseSystemCommand } from '../../model/systemCommand.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import { versionOfSender } from '../../step/adapting/payloadVersions.js';
-import { Backpressure } from '../../step/stepRunner.js';
+import { Backpressure, type MachineStep } from '../../step/stepRunner.js';
 import { BatchResultBuilder, changeResultOf } from './batchResult.js';
 import type { MessageDelivery } from './messageDelivery.js';
 import type { CoreParts } from './timers.js';
@@ -166,10 +167,7 @@ export class ClientEvents {
     const isCreated =
       typeof start === 'object' && receipt === undefined && store.get(address) === undefined;
     if (isCreated) {
-      const input =
-        start.input === undefined
-          ? undefined
-          : { value: unpack(copyPacked(start.input), 'input'), from };
+      const input = start.input === undefined ? undefined : this.inputOf(start.input, from);
       steps.start(address, input, seedOf(index, address));
     }
     const call = id === undefined ? 'plain' : 'withId';
@@ -261,6 +259,11 @@ export class ClientEvents {
     add(receipt: Receipt, isBrief: boolean): void;
   } {
     return this.parts.context.store.receipts;
+  }
+
+  /** The step decodes its input, so the servers that have its logged result never do. */
+  protected inputOf(packed: Packed, from: number): MachineStep['input'] {
+    return new PackedInput(packed, from);
   }
 
   protected isStrict(command: InstanceCommand | SendCommand): boolean {

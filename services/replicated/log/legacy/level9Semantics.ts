@@ -21,6 +21,7 @@ import type { Activity, Instance, Message } from '../../model/state/instance.js'
 import type { Draft } from '../../model/stepResult.js';
 import type { RepairCommand, SettleCommand } from '../../model/systemCommand.js';
 import { missingReason } from '../../reads/listing/instanceSummary.js';
+import type { MachineStep } from '../../step/stepRunner.js';
 import { ClientEvents } from '../applying/clientEvents.js';
 import { MessageDelivery } from '../applying/messageDelivery.js';
 import type { Refusal } from '../applying/rejectedMessages.js';
@@ -69,6 +70,11 @@ class Level9Delivery extends MessageDelivery {
 }
 
 class Level9Events extends ClientEvents {
+  /** An input that cannot be decoded is rejected without a step. */
+  protected override inputOf(packed: Packed, from: number): MachineStep['input'] {
+    return { value: super.inputOf(packed, from)!.value, from };
+  }
+
   protected override isStrict(): boolean {
     return false;
   }
