@@ -58,6 +58,9 @@ export const limits = {
   workPerEntryMax: 2 * 1024 * 1024,
   /** The work that is charged for a step, and for each timer and activity of a changed instance. */
   workPerItem: 200,
+  /** From this many running children on, a parent may take several outcomes in one step. */
+  wideChildrenMin: 32,
+  outcomesPerStepMax: 128,
   /** How long a timer waits if its step found the outbox full, in ms of log time. */
   timerHoldMs: 500,
   /** From feature level 7 on, it waits for an eighth of its delay so far, up to this many ms. */

@@ -32,6 +32,7 @@
  *    keeps shared objects, changes in place and the classes of errors.
  *    A delay must be a number. An instance does not fit a deploy that adds a field which it lacks.
  *    A guard that returns a promise throws, and a new key has no control character.
+ *    A wide parent may take the outcomes of several children in one step.
  *
  * Up to rules 8, the command `upgrade` encodes the rules in the version number of the machines,
  * above any valid version, and so do snapshots below format 4. A server that does not know those

@@ -23,6 +23,8 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry' | 'declined'> 
   readonly call?: 'plain' | 'withId';
   /** Set for a client's event that must have no effect unless a transition takes it. */
   readonly rejectsUnhandled?: boolean;
+  /** Returns the outcome with this index, if the step may take it too; see `outcomeRuns.ts`. */
+  readonly following?: (index: number) => Delivery | undefined;
 }
 
 /** Adds the version that has made a delivery's event, if that is known. */
@@ -52,6 +54,8 @@ export interface StepResult {
   readonly emitted: readonly EventObject[];
   /** The packed reply to a call, as JSON. It does not count as a change. */
   readonly replyJson?: string | undefined;
+  /** How many outcomes of children the step has taken, if several. */
+  readonly outcomeCount?: number | undefined;
   /** The requests to set or cancel timers that the step made, in order. */
   readonly timers: readonly TimerCommand[];
   readonly keptActivities: readonly Activity[];
@@ -75,6 +79,7 @@ export interface Draft extends DraftBase {
   /** Whether the event triggered a transition in the receiving actor, even a targetless one. */
   readonly handled: boolean;
   readonly replyJson?: string | undefined;
+  readonly outcomeCount?: number | undefined;
   /** The events that the root actor emitted, and the messages sent to other instances. */
   readonly emitted: readonly EventObject[];
   readonly effects: readonly LeaderAction[];

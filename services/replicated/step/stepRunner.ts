@@ -42,6 +42,8 @@ export interface StepRunner {
   runStep<S extends Step>(step: S, compute: (step: S) => unknown): unknown;
   /** Whether the leader leaves the rest of this work to later entries. Default: false. */
   isTurnOver?(work: BackgroundWork): boolean;
+  /** Whether the running step should begin no optional work. Default: false. */
+  isStepLong?(): boolean;
 }
 
 /** Runs the machines on every server, for a call that has no seal. */

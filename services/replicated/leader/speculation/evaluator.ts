@@ -82,6 +82,8 @@ export interface EntryRecord extends SpeculatedEntry {
 const sealBytesMax = 512 * 1024;
 /** Events and reads wait behind a sweep, so it adapts no further instance after this time. */
 const sweepMsMax = 50;
+/** A step may do optional work for at least this time, which is below a speculation's slice. */
+const longStepMs = 25;
 /** Refusals share their error, because a stack trace would be their costliest part. */
 const lateError = new Backpressure(overloadRefusal.reason);
 
@@ -123,6 +125,8 @@ export class Evaluator implements StepRunner {
   /** The time of a client's latest step and of the messages that followed in its command, in ms. */
   #lastCallMs = 0;
   #turnCheckCount = 0;
+  /** How long the running step had taken at its first call of `isStepLong`, in ms. */
+  #requiredMs: number | undefined;
   readonly #sweepRounds = new Rounds();
   /** When the latest sweep began, in monotonic ms. */
   #sweepStartMs = 0;
@@ -204,6 +208,7 @@ export class Evaluator implements StepRunner {
       else if (this.#refusesAsLate(step, record)) outcome = { hasThrown: true, value: lateError };
       else if (this.#host.hasCodeFor(speculation.store)) {
         speculation.beginStep(step);
+        this.#requiredMs = undefined;
         try {
           const { trace } = this.#host.view.context;
           const result = trace ? withinTrace(trace, () => compute(step)) : compute(step);
@@ -238,6 +243,14 @@ export class Evaluator implements StepRunner {
       this.turns.isOver(work, record.entry.index);
     if (isOver) (record.turnEnds ??= []).push(number);
     return isOver;
+  }
+
+  /** Optional work gets at least as much time as the step had taken when it first asked. */
+  isStepLong(): boolean {
+    const { lastStepMs, running } = this.#speculation!;
+    const requiredMs = (this.#requiredMs ??= lastStepMs);
+    // Most of the time limit is left for the work that has begun, and for encoding.
+    return lastStepMs >= Math.min(Math.max(longStepMs, 2 * requiredMs), running!.limitMs / 3);
   }
 
   #joinTurn(record: EntryRecord, command: unknown): void {

@@ -95,7 +95,7 @@ export class InstanceSteps {
       // If the initial state is already final, the event is not delivered.
       if (initial && initial.state.status !== 'active') draft = { ...initial, handled: false };
       else {
-        const step = this.#stepOf(initial ?? instance!, delivery, seed, initial?.lastNumber);
+        const step = this.stepOf(initial ?? instance!, delivery, seed, initial?.lastNumber);
         try {
           draft = runner.runStep(step, code.compute) as Draft;
         } catch (error) {
@@ -138,7 +138,7 @@ export class InstanceSteps {
     let { onAdmitted } = source;
     try {
       if (source.error !== undefined) throw source.error;
-      const step = this.#stepOf(instance, delivery, seedOf(-number, address));
+      const step = this.stepOf(instance, delivery, seedOf(-number, address));
       const draft = this.context.runner.runStep(step, this.context.code.compute) as Draft;
       onAdmitted?.(draft);
       onAdmitted = undefined;
@@ -173,7 +173,7 @@ export class InstanceSteps {
 
   /** Returns the result of a step without storing it. */
   draft(base: DraftBase, delivery: Delivery, seed: number, lastNumber?: number): Draft {
-    return this.run(this.#stepOf(base, delivery, seed, lastNumber), this.context.code.compute);
+    return this.run(this.stepOf(base, delivery, seed, lastNumber), this.context.code.compute);
   }
 
   run<S extends Step, T>(step: S, compute: (step: S) => T): T {
@@ -205,7 +205,8 @@ export class InstanceSteps {
     return { event, to: noActor };
   }
 
-  #stepOf(
+  /** Describes a step, and charges the entry for reading the instance. */
+  stepOf(
     base: DraftBase,
     delivery: Delivery,
     seed: number,

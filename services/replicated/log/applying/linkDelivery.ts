@@ -2,7 +2,7 @@
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { asError } from '../../../../actors/raftError.js';
 import { type Packed, unpack } from '../../model/packing/pack.js';
-import { parseState } from '../../model/packing/packedState.js';
+import { type PackedActor, parseState } from '../../model/packing/packedState.js';
 import { type Instance, type Message, parseAddress } from '../../model/state/instance.js';
 import { resolveAddress } from '../../model/state/instanceCommand.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
@@ -76,18 +76,30 @@ export function applyLinkEnd(
   return steps.applyInternalEvent(instance, madeBy(message.release, delivery), source);
 }
 
+/** Returns the actors of a parent that await an outcome, and charges the entry for them. */
+export function awaitingActorsOf(
+  parent: Instance,
+  store: { work: number },
+): readonly PackedActor[] {
+  const actors = linkedActorsOf(parseState(parent.text));
+  store.work += workPerLink * actors.length;
+  return actors;
+}
+
 /** Returns undefined if the instance is not an end of the message's link. */
 export function deliveryOf(
-  { link, event }: Message,
+  message: Message,
   instance: Instance,
-  store: { work: number },
+  actors: readonly PackedActor[],
 ): Delivery | undefined {
+  const { link, event } = message;
   if (link!.kind === 'cancel')
     return instance.parent?.id === link!.id ? { event: JSON.parse(event) as Packed } : undefined;
-  const actors = linkedActorsOf(parseState(instance.text));
-  store.work += workPerLink * actors.length;
   const actor = actors.find((it) => it.link!.id === link!.id);
-  if (actor === undefined) return undefined;
+  return actor && outcomeDelivery(message, actor);
+}
+
+export function outcomeDelivery({ event }: Message, actor: PackedActor): Delivery {
   const { output, error, onRetry } = JSON.parse(event) as LinkOutcome;
   const receiver = { id: actor.id, actor: actor.number };
   if (error === undefined) return activityDelivery(receiver, 'done', output);

@@ -29,7 +29,8 @@ import { seedOf } from '../../sandbox/stepContext.js';
 import { publicAddressOf } from '../../step/machineVersions.js';
 import { cancellation, isNotice, type LinkOutcome, stopEvent } from '../../step/messages/links.js';
 import { isAsk } from '../../step/messages/questions.js';
-import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
+import { applyLinkEnd, awaitingActorsOf, deliveryOf, startChild } from './linkDelivery.js';
+import { OutcomeRuns, outcomesAfter } from './outcomeRuns.js';
 import { hasMemoryToHold, type Refusal, type RejectedMessages } from './rejectedMessages.js';
 import type { CoreParts } from './timers.js';
 
@@ -46,6 +47,14 @@ interface SendingGroup {
   readonly charts?: string | undefined;
 }
 
+/** A message that is being delivered, and the outcomes that may share its step. */
+interface Run {
+  readonly first: Message;
+  readonly getFollowing: () => readonly Message[];
+  /** How many messages its delivery covers. */
+  count: number;
+}
+
 export class MessageDelivery {
   /**
    * How long the leader should wait before it proposes the next `flush`, in ms. It leaves the log
@@ -58,11 +67,14 @@ export class MessageDelivery {
   #isFlush = false;
   #isInCall = false;
   readonly #rejected: RejectedMessages;
+  readonly #runs: OutcomeRuns;
+  #run: Run | undefined;
   /** The messages that `finishCall` has left to `finishEntry`, and their pairs of instances. */
   #deferred: { readonly messages: Message[]; readonly pairs: Set<string> } | undefined;
 
   constructor(parts: CoreParts, rejected: RejectedMessages) {
     this.#rejected = rejected;
+    this.#runs = new OutcomeRuns(parts);
     this.parts = parts;
   }
 
@@ -71,6 +83,7 @@ export class MessageDelivery {
     this.parts.context.message = undefined;
     this.#deliveredCount = this.#refusedCount = 0;
     this.#isFlush = this.#isInCall = false;
+    this.#run = undefined;
     this.#deferred = undefined;
   }
 
@@ -130,15 +143,37 @@ export class MessageDelivery {
       this.#deferred = undefined;
       if (messages === undefined) return;
       const isChainCut = chainLength > this.chainLengthMax;
-      for (const message of messages) {
-        const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
-        const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
-        if (isDirect && !isChainCut && this.#hasBudget && this.deliver(message)) continue;
+      let deliveredUntil = 0;
+      for (const [index, message] of messages.entries()) {
+        if (!isChainCut && index >= deliveredUntil && this.#isDirect(message) && this.#hasBudget) {
+          const getFollowing = () => outcomesAfter(messages, index, this.#isDirect);
+          deliveredUntil = index + this.#deliverRun(message, getFollowing);
+        }
+        if (index < deliveredUntil) continue;
+        const to = shardOfAddress(message.to);
         store.outbox.add(this.withIdentity(message), logTimeMs);
         const isReply = this.#deliveredCount > 0 && (chainLength > 1 || this.#isFlush);
         if (isReply && store.serves(to) && !store.isOverBudget) this.flushPauseMs ||= chainPauseMs;
       }
     }
+  }
+
+  readonly #isDirect = (message: Message): boolean => {
+    const [{ store }, to] = [this.parts.context, shardOfAddress(message.to)];
+    return store.serves(to) && !store.outbox.hasWaiting(shardOfAddress(message.from), to);
+  };
+
+  /** Delivers a message, and perhaps outcomes after it. Returns how many: 0 if it must wait. */
+  #deliverRun(first: Message, getFollowing: Run['getFollowing']): number {
+    const run = (this.#run = { first, getFollowing, count: 1 });
+    const isDelivered = this.deliver(first);
+    this.#run = undefined;
+    return isDelivered ? run.count : 0;
+  }
+
+  /** Whether a parent with this many running children may take several outcomes in one step. */
+  protected isWide(childCount: number): boolean {
+    return childCount >= limits.wideChildrenMin;
   }
 
   /** Delivers waiting messages whose sender and receiver are both in this group. */
@@ -174,16 +209,20 @@ export class MessageDelivery {
     const { store } = this.parts.context;
     const waitingChannels = new Set<number>();
     const received: NumberedMessage[] = [];
-    for (const message of messages) {
+    const isNext = (message: NumberedMessage): boolean =>
+      !store.outbox.isReceived(message) && !waitingChannels.has(channelOf(message));
+    for (const [index, message] of messages.entries()) {
       if (!store.outbox.isReceived(message)) {
         const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
         const versioned = this.parts.outgoing.withMachinesVersion(message, sender.release);
         const admitted = mustWait ? undefined : this.admit(versioned, sender.charts);
-        if (admitted === undefined || !this.deliver(admitted)) {
+        const getFollowing = () => outcomesAfter(messages, index, isNext);
+        const count = admitted === undefined ? 0 : this.#deliverRun(admitted, getFollowing);
+        if (count === 0) {
           waitingChannels.add(channelOf(message));
           continue;
         }
-        store.outbox.markReceived(message);
+        for (const it of messages.slice(index, index + count)) store.outbox.markReceived(it);
       }
       received.push(message);
     }
@@ -421,7 +460,16 @@ export class MessageDelivery {
     const instance = store.get(address);
     if (instance?.failure !== undefined) return this.hold(message, heldSinceMs);
     if (message.link === undefined) return this.#rejected.deliverBounce(message, instance);
-    const delivery = instance && deliveryOf(message, instance, store);
+    const isOutcome = message.link.kind === 'outcome';
+    const actors = instance && isOutcome ? awaitingActorsOf(instance, store) : [];
+    const run = this.#run;
+    if (run?.first === message && this.isWide(actors.length)) {
+      const count = this.#runs.apply([message, ...run.getFollowing()], instance!, actors);
+      run.count = Math.max(1, count);
+      this.#deliveredCount += run.count - 1;
+      if (count > 0) return true;
+    }
+    const delivery = instance && deliveryOf(message, instance, actors);
     if (delivery !== undefined && statusAndValueOf(instance!).status === 'active')
       return this.endLink(message, instance!, delivery);
     // If a cancellation is too late, the parent learns that from the child's outcome.

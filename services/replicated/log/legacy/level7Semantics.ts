@@ -19,7 +19,7 @@ import {
 } from '../../model/state/outbox.js';
 import type { Delivery } from '../../model/stepResult.js';
 import { pauseInstance } from '../applying/inbox.js';
-import { applyLinkEnd, deliveryOf } from '../applying/linkDelivery.js';
+import { applyLinkEnd, awaitingActorsOf, deliveryOf } from '../applying/linkDelivery.js';
 import type { Semantics } from '../applying/semantics.js';
 import { level8Semantics } from './level8Semantics.js';
 
@@ -105,7 +105,8 @@ class Level7Delivery extends level8Semantics.MessageDelivery {
     if (message.link !== undefined) {
       const needsMemory = heldSinceMs === undefined && message.event.length > limits.signalBytesMax;
       if (needsMemory && !this.hasMemoryToHold(message)) return false;
-      if (deliveryOf(message, instance, store) === undefined) return true;
+      const actors = message.link.kind === 'cancel' ? [] : awaitingActorsOf(instance, store);
+      if (deliveryOf(message, instance, actors) === undefined) return true;
     }
     store.outbox.park({ ...message, from: message.to }, logTimeMs);
     return true;

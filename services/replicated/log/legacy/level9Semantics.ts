@@ -10,7 +10,7 @@
  * skips a receiver of dead letters that does not exist.
  *
  * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
- * never stops a child, and a child's failure is a plain object.
+ * never stops a child, and a child's failure is a plain object. Each outcome takes a step.
  * `level9Messages.ts` has the differences for rejected messages.
  */
 
@@ -62,6 +62,10 @@ class Level9Delivery extends MessageDelivery {
     if (handlers === message.handlers) return message;
     const isUnrecorded = handlers !== undefined && (handlers === '' || message.handlers === '');
     return isUnrecorded ? message : { ...message, returnUnhandled: true };
+  }
+
+  protected override isWide(): boolean {
+    return false;
   }
 
   protected override isStoppedBy(): boolean {

@@ -28,6 +28,7 @@ interface Details extends Pick<Draft, 'failure' | 'reason'> {
   lastNumber?: number;
   emitted?: readonly Packed[];
   replyJson?: string;
+  outcomeCount?: number;
   value?: unknown;
   error?: LoggedError;
   /** The step uses up the budget of its entry. */
@@ -152,6 +153,7 @@ function encodeDraft(step: Step, draft: Draft): LoggedStep {
   if (lastNumber !== step.lastNumber) (details ??= {}).lastNumber = lastNumber;
   if (emitted.length > 0) (details ??= {}).emitted = emitted.map((event) => pack(event, 'event'));
   if (replyJson !== undefined) (details ??= {}).replyJson = replyJson;
+  if (draft.outcomeCount !== undefined) (details ??= {}).outcomeCount = draft.outcomeCount;
   const patch = createPatch(base.text, draft.text);
   return details === undefined ? [tag, patch] : [tag, patch, details];
 }
@@ -179,6 +181,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     isChanged,
     handled: (tag & 1) !== 0,
     replyJson: details.replyJson,
+    outcomeCount: details.outcomeCount,
     emitted: details.emitted?.map((event) => unpack(event, 'event') as EventObject) ?? emptyList,
     effects: own?.effects ?? emptyList,
     activityEvents: own?.activityEvents ?? emptyList,

@@ -241,7 +241,7 @@ export class ActorSystem implements SystemHost {
     return this.#finish(undefined);
   }
 
-  deliver(base: StepBase, { event, to = 0, fallbacks, call }: Delivery): StepResult {
+  deliver(base: StepBase, { event, to = 0, fallbacks, call, following }: Delivery): StepResult {
     this.#hasCaller = call !== undefined;
     const restored = this.#restore(base);
     this.#receiver = this.#members.get(to)?.actor;
@@ -252,17 +252,47 @@ export class ActorSystem implements SystemHost {
     if (fallbacks !== undefined) this.#bubble([to, ...fallbacks]);
     else if (this.#receiver === undefined) return this.#finish(restored);
     else if (type !== activityEventTypes.event) {
-      // The event counts as a send. It skips `relay`, to keep the stack short.
-      this.#sendCount = this.#sendDepth = 1;
-      if (!hostedActor.isStopped(this.#receiver))
-        hostedActor.mailboxOf(this.#receiver)(this.#deliveredEvent);
-      const [parent, outcome] = this.#outcome ?? [];
-      this.#sendDepth = 2;
-      if (parent !== undefined) hostedActor.mailboxOf(parent)(outcome!);
+      this.#sendDelivered(this.#receiver);
+      if (following !== undefined) return this.#continueRun(restored, following);
     } else if (hostedActor.isRunning(this.#receiver)) {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
     }
     return this.#finish(restored, isRecorded);
+  }
+
+  /** The event counts as a send. It skips `relay`, to keep the stack short. */
+  #sendDelivered(receiver: AnyActorRef): void {
+    this.#sendCount = this.#sendDepth = 1;
+    if (!hostedActor.isStopped(receiver)) hostedActor.mailboxOf(receiver)(this.#deliveredEvent!);
+    const [parent, outcome] = this.#outcome ?? [];
+    this.#sendDepth = 2;
+    if (parent !== undefined) hostedActor.mailboxOf(parent)(outcome!);
+  }
+
+  /** Takes further outcomes, as long as the step has only changed contexts and stopped actors. */
+  #continueRun(base: StepBase, following: NonNullable<Delivery['following']>): StepResult {
+    const [root, valueJson] = [this.#members.get(0)!.actor, JSON.stringify(base.state.value)];
+    const isQuiet = (): boolean =>
+      this.#stepError === undefined &&
+      this.#lastActorNumber === base.state.lastActor &&
+      this.#emitted.length + this.#effects.length + this.#activityEvents.length === 0 &&
+      this.#timers.every((timer) => 'type' in timer && timer.type === 'cancelAll') &&
+      root.getSnapshot().status === 'active' &&
+      JSON.stringify(root.getSnapshot().value) === valueJson;
+    let count = 1;
+    for (; isQuiet(); count++) {
+      const next = following(count);
+      const child = next && this.#members.get(next.to!)!;
+      if (child === undefined || !hostedActor.isRunning(child.actor) || isOrphan(child)) break;
+      [this.#receiver, this.#outcome] = [child.actor, undefined];
+      this.#deliveredEvent = unpack(
+        next!.event,
+        'event',
+        this.#references.extension,
+      ) as EventObject;
+      this.#sendDelivered(child.actor);
+    }
+    return { ...this.#finish(base), outcomeCount: count > 1 ? count : undefined };
   }
 
   /** Stops all actors. The instance counts as done, which is how servers and clients see an end. */

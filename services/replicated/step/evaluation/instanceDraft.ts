@@ -137,6 +137,7 @@ export function applyStep(
     isChanged,
     handled,
     replyJson: result.replyJson,
+    outcomeCount: result.outcomeCount,
     emitted,
     effects,
     activityEvents,
