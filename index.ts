@@ -221,6 +221,7 @@ export {
   type RateOptions,
   type RetryOptions,
 } from './services/replicated/step/activity.js';
+export { at, type Deadline } from './services/replicated/step/deadline.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/step/machineVersions.js';
 export { ask } from './services/replicated/step/messages/ask.js';
 export {

@@ -1,4 +1,4 @@
-/** Recognizes `reply`, `sendToInstance`, `instance` and `ask`, from any copy of raftchart. */
+/** Recognizes `reply`, `sendToInstance`, `instance`, `ask` and `at`, from any copy of raftchart. */
 
 /** The type of the event that `reply` emits. */
 export const replyType = 'xstate.replicated.reply';
@@ -31,4 +31,15 @@ export function withLinkDefinition<T extends object>(logic: T, value: LinkDefini
 
 export function linkDefinitionOf(logic: unknown): LinkDefinition | undefined {
   return Object(logic).raftchartLink;
+}
+
+/** The argument of `at`, as a function. */
+export type DeadlineTime = (args: { readonly context: unknown }) => unknown;
+
+export function withDeadline<T extends object>(delay: T, time: DeadlineTime): T {
+  return Object.assign(delay, { raftchartDeadline: time });
+}
+
+export function deadlineOf(delay: unknown): DeadlineTime | undefined {
+  return Object(delay).raftchartDeadline;
 }

@@ -10,7 +10,7 @@ import { defaultSettings } from '../../machines/state/settings.js';
 export const recommendedNames: Readonly<Record<string, string>> = {
   raftchart:
     'replicate activity instance ask reply WithReply sendToInstance createCluster ' +
-    'fromReducer bootstrapServer createServer',
+    'at fromReducer bootstrapServer createServer',
   'raftchart/node': 'serveMachines createMonitoringHandler tlsFiles directoryStore tcpTransport',
   'raftchart/client': 'connect RaftError',
   'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
@@ -65,6 +65,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
       ),
       topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
       topic('reply', '', 'WithReply'),
+      topic('at', '', 'Deadline'),
       topic('typedSendToInstance'),
       topic('actorAdmin', '', 'ActorAdmin'),
       topic('createCluster', 'ClusterOptions', 'Cluster'),

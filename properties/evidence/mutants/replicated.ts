@@ -707,4 +707,13 @@ export const replicatedMutants: readonly Mutant[] = [
     ),
     searchSpace: 'cluster/sortedLists',
   },
+  {
+    ...mutant(
+      'deadline-only-advances',
+      'The timer of a deadline stays if a step postpones the deadline.',
+      ['Deadlines Fire Once at Their Latest Value'],
+      ['step/evaluation/deadlineTimers.ts', 'latestMs === dueMs', 'Number(latestMs) >= dueMs'],
+    ),
+    searchSpace: 'cluster/timers',
+  },
 ];

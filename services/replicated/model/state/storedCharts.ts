@@ -21,6 +21,8 @@ export interface ChartSkeleton {
   readonly links?: readonly string[];
   /** The named delays that are numbers. */
   readonly delays?: Readonly<Record<string, number>>;
+  /** The labels of the named delays that come from `at`; see `adapting/deadlineLabels.ts`. */
+  readonly deadlines?: Readonly<Record<string, string>>;
   /** The types of the events that some state handles. */
   readonly events?: readonly string[];
   /** By `src`, the inline logic that `config` does not identify. Release 0.5.0 records none. */

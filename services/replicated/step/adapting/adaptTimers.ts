@@ -1,5 +1,9 @@
-/** Makes the timers of one machine actor match its new chart. */
+/**
+ * Makes the timers of one machine actor match its new chart. The timer of a deadline is only
+ * renamed here, and the upgrade's step starts or moves it (`evaluation/deadlineTimers.ts`).
+ */
 import type { AnyStateNode, EventObject } from 'xstate';
+import { deadlineOf } from '../../../../machines/xstate/replicatedParts.js';
 import {
   afterEventType,
   implementationsOf,
@@ -50,11 +54,19 @@ function adaptAfterTimers(instance: Adaptation, change: ActorChange): void {
   const pending = new Map(instance.timers.filter(isAfterTimer).map((timer) => [timer.id!, timer]));
   const { number, before, after, matches, finished } = change;
   const nowMs = instance.stepContext.at;
-  const olds = delaysIn(instance, before, number).map((it) => ({
+  const written = delaysIn(instance, before, number).map((it) => ({
     ...it,
     timer: pending.get(typeOf(it)),
   }));
-  const news = delaysIn(instance, after, number);
+  // A deadline without a time has no timer, but must not count as fired.
+  const unset = written.filter(
+    ({ isDeadline, timer, node, name }) => isDeadline && !timer && !finished.get(node)!.has(name),
+  );
+  const olds = written.filter((it) => !unset.includes(it));
+  const news = delaysIn(instance, after, number).filter(
+    ({ isDeadline, node, delay }) =>
+      !isDeadline || !unset.some((it) => it.node === matches.get(node) && it.delay === delay),
+  );
   const entryOf = (node: AnyStateNode | undefined): number | undefined =>
     olds
       .map((it) => (it.node === node ? armedMsOf(it, nowMs) : undefined))
@@ -74,16 +86,22 @@ function adaptAfterTimers(instance: Adaptation, change: ActorChange): void {
   });
   // The entry into a state starts its new timers, whose delays may depend on its entry actions.
   for (const it of news)
-    if (change.entered.includes(it.node) && !pairs.has(it)) change.delays.push(it);
+    if (change.entered.includes(it.node) && !pairs.has(it) && !it.isDeadline)
+      change.delays.push(it);
   const timers = news
     .filter((it) => !fired.includes(it) && !change.delays.includes(it))
-    .map((next) => {
-      const old = pairs.get(next);
+    .flatMap((next) => {
+      const [old, type] = [pairs.get(next), typeOf(next)];
+      if (next.isDeadline) return old?.timer ? { ...old.timer, id: type, event: { type } } : [];
       return timerOf(instance, change, next, old, entryOf(old?.node ?? matches.get(next.node)));
     });
   updateRecord(change, olds, pairs, ({ timer }) => timer === undefined);
   for (const next of fired) {
     const old = pairs.get(next);
+    if (next.isDeadline && finishedIn(change, next.node) === undefined) {
+      const problem = `${next.name} in ${next.node.id} has fired, and would fire again`;
+      throw new Error(`${problem}; rename or move one state in each deploy`);
+    }
     change.past.push({
       name: `the timer ${next.name}`,
       handler: [next.node, typeOf(next)],
@@ -103,7 +121,8 @@ function delaysIn(instance: Adaptation, version: ActorVersion, number: number): 
       const reaction = reactionTo(version.chart, node, typeOf({ node, delay }));
       const delayMs = computeDelayMs(instance, delay, number, version, instance.stepContext.at);
       const code = labels?.[node.id]?.[`code ${typeOf({ node, delay })}`]?.[0] ?? reaction.code;
-      return { node, delay, delayMs, ...reaction, code, name: timerNameOf(delay) };
+      const isDeadline = deadlineOf(implementationOf(delay, version)) !== undefined;
+      return { node, delay, delayMs, isDeadline, ...reaction, code, name: timerNameOf(delay) };
     }),
   );
 }
@@ -161,7 +180,7 @@ function computeDelayMs(
   if (typeof delay === 'number') return timerDelayMs(delay);
   const { machine } = version.chart;
   const implementation = implementationOf(delay, version);
-  if (implementation === undefined) return undefined;
+  if (implementation === undefined || deadlineOf(implementation)) return undefined;
   if (typeof implementation !== 'function') return timerDelayMs(implementation as number);
   const context = { ...instance.stepContext, at: atMs, seed };
   const salt = `delay ${instance.address} ${number}`;
@@ -193,15 +212,16 @@ function assertEventsHandled(instance: Adaptation, { number, before, after }: Ac
 type Delay = number | string;
 
 function implementationOf(delay: Delay, { chart }: ActorVersion) {
-  return implementationsOf(chart.machine).delays[delay];
+  return implementationsOf(chart.original).delays[delay];
 }
 
 function typeOf({ node, delay }: Pick<Delayed, 'node' | 'delay'>): string {
   return afterEventType(node.id, delay);
 }
 
-function armedMsOf({ timer, delayMs }: Delayed, nowMs: number): number | undefined {
-  if (timer === undefined || timer.number === 0) return undefined;
+/** A deadline's timer may have been set long after the entry into its state. */
+function armedMsOf({ timer, delayMs, isDeadline }: Delayed, nowMs: number): number | undefined {
+  if (timer === undefined || timer.number === 0 || isDeadline) return undefined;
   return (
     timer.armedMs ?? (delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs))
   );

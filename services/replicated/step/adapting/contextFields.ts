@@ -82,7 +82,7 @@ function initialContextsOf({ config }: AnyStateMachine): unknown[] {
 }
 
 /** Returns a value that has every property and method. */
-function createStandIn(): object {
+export function createStandIn(): object {
   let readCount = 0;
   const standIn: object = new Proxy(() => standIn, {
     get(_, name): unknown {

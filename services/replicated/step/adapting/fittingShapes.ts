@@ -103,6 +103,7 @@ function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instanc
     (!hasHistory || keepsStates(a.config as never, b.config as never)) &&
     isSame([a.inline, a.links, before.map(outlineOf)], [b.inline, b.links, after.map(outlineOf)]) &&
     isSame(computedOf(before, a), computedOf(after, b)) &&
+    isSame(a.deadlines, b.deadlines) &&
     Object.entries(a.actors).every(([src, it]) => isKept(it, b.actors[src])) &&
     !after.some(({ id }) => mayReact('', id)) &&
     !Object.entries(next.reactions!).some(

@@ -52,6 +52,8 @@ export interface Delayed extends Work {
   readonly delay: number | string;
   readonly delayMs: number | undefined;
   readonly timer?: Timer | undefined;
+  /** Whether the delay comes from `at`. It then has no `delayMs`. */
+  readonly isDeadline?: boolean;
 }
 
 export interface Invoked extends Work {

@@ -38,12 +38,14 @@ import {
   reach,
   type StoredChart,
 } from '../../model/state/storedCharts.js';
+import { at } from '../deadline.js';
 import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type CodeVersions, publicNameOf, type VersionCode } from '../machineVersions.js';
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { actionLabelsOf, labelsByMachine } from './actionLabels.js';
 import { fieldsByMachine, initialFieldsOf } from './contextFields.js';
+import { deadlineLabelsOf } from './deadlineLabels.js';
 import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
 import { reactionsByMachine, reactionsOf } from './reactions.js';
@@ -134,12 +136,13 @@ export function storedChartOf(
   publicName: string,
   skeleton: ChartSkeleton,
 ): StoredChart {
-  const layoutOf = ({ config, delays, actors, inline, links }: ChartSkeleton): unknown => [
+  const layoutOf = ({ config, delays, actors, inline, links, deadlines }: ChartSkeleton): unknown => [
     config,
     delays,
     Object.entries(actors).map(([src, it]) => [src, typeof it === 'object' ? layoutOf(it) : it]),
     ...(inline ? [inline] : []),
     ...(links ?? []),
+    ...(deadlines ? [deadlines] : []),
   ];
   return { name, publicName, layout: hashOf(layoutOf(skeleton)), skeleton };
 }
@@ -188,6 +191,7 @@ function skeletonOf(
     config: configOf(machine.root),
     actors: Object.fromEntries(actors),
     delays: Object.fromEntries(delays) as Record<string, number>,
+    ...deadlineLabelsOf(machine),
     events: [...events],
     ...storedSitesOf(machine),
     ...(links.length > 0 && { links }),
@@ -248,7 +252,9 @@ function machineOf(
   ancestors: readonly AnyStateMachine[],
   key: string,
 ): AnyStateMachine {
-  const { config, delays = {}, events = [] } = skeleton;
+  const { config, deadlines = {}, events = [] } = skeleton;
+  const unknownTimes = Object.keys(deadlines).map((name) => [name, at(undefined)] as const);
+  const delays = { ...skeleton.delays, ...Object.fromEntries(unknownTimes) };
   const on = Object.fromEntries(events.map((type) => [type, {}]));
   // The children are added afterwards, because a machine may invoke itself.
   const actors: Record<string, AnyActorLogic> = {};

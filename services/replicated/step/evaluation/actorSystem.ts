@@ -7,7 +7,7 @@
  *
  * - Actors are rebuilt from the stored state before the step, and serialized after it. Each has a
  *   number that is unique in its instance; references and timers are stored with these numbers.
- * - Delayed events become timer commands.
+ * - Delayed events become timer commands, and so do deadlines (`deadlineTimers.ts`).
  * - Logic with side effects is replaced by a stub, which mirrors the activity on the leader.
  * - The stub of a child instance sends messages (`messages/links.ts`).
  * - Plain function actions are collected for the leader instead of being run.
@@ -98,6 +98,7 @@ import { questionOf } from '../messages/questions.js';
 import type { ReplyEvent } from '../messages/reply.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { effectsRemedy } from '../validation/validateMachine.js';
+import { type DeadlineOwner, deadlineCommands } from './deadlineTimers.js';
 import { hasStayedIn, withFiredTimer } from './finishedWork.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
 import { assertRunnable, outcomeOf, refuseLostOutcome } from './spawnedWork.js';
@@ -160,7 +161,7 @@ interface ActorRecord {
 
 type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
 
-type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
+type PendingTimer = ScheduledEvent | TimerCommand;
 
 /** Only Node 20, the last one without `Object.groupBy`, gains from setting an actor's fields. */
 let setsFields = 'groupBy' in Object ? false : undefined;
@@ -188,6 +189,7 @@ export class ActorSystem implements SystemHost {
   #deliveredEvent: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
+  #hasDeadlines = false;
   /** The transitions of this step. They are collected only if it matters which states they exit. */
   #taken: (readonly [AnyActorRef, AnyTransitionDefinition])[] | undefined;
   /** Set while an upgrade enters new states. */
@@ -555,6 +557,7 @@ export class ActorSystem implements SystemHost {
     const { actor, logic, number } = member;
     this.#members.set(number, member);
     if (logic === undefined) return member;
+    if (logic.kind === 'machine' && logic.deadlines !== undefined) this.#hasDeadlines = true;
     if (logic.kind === 'machine') hostedActor.setLogic(actor, logic.logic);
     else if (logic.kind === 'reducer') hostedActor.setLogic(actor, isolatedReducer(logic.original));
     else if (logic.kind === 'link') hostedActor.setLogic(actor, this.#linkStub(member));
@@ -820,6 +823,7 @@ export class ActorSystem implements SystemHost {
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
     this.#cancelOrphans();
+    if (this.#hasDeadlines && status === 'active') this.#followDeadlines(base?.timers ?? []);
     const isChanged = base === undefined || isKnownChange || this.#hasChanges();
     const mayBeMutated = !isChanged && this.#keepsValues && this.#sendCount > 0;
     const activities = base?.activities ?? [];
@@ -848,6 +852,23 @@ export class ActorSystem implements SystemHost {
     if ((isChanged || mayBeMutated) && status === 'active' && this.#invocations)
       state.invocations = this.#invocations;
     return result;
+  }
+
+  #followDeadlines(timers: StepBase['timers']): void {
+    const owners: DeadlineOwner[] = [];
+    for (const { actor, logic, number, finishedWork = [] } of this.#members.values()) {
+      if (logic?.kind !== 'machine' || !logic.deadlines || !hostedActor.isRunning(actor)) continue;
+      owners.push({
+        actor: this.#numberOf(actor),
+        deadlines: logic.deadlines,
+        snapshot: actor.getSnapshot() as AnyMachineSnapshot,
+        hasFired: (stateId, name) =>
+          finishedWork.some((it) => it[0] === stateId && it[1] === name) &&
+          this.#hasStayedIn(number, stateId),
+      });
+    }
+    const commands = this.#timers.filter((timer) => 'type' in timer);
+    for (const command of deadlineCommands(owners, timers, commands)) this.#timers.push(command);
   }
 
   /**

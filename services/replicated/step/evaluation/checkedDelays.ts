@@ -4,6 +4,7 @@
  * `delay: undefined`, has no delay, as in XState.
  */
 import type { AnyStateMachine } from 'xstate';
+import { deadlineOf } from '../../../../machines/xstate/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -23,7 +24,13 @@ export function assertDelay(subject: string, value: unknown): void {
   throw new Rejection('invalid', `the delay ${subject} is ${kindOf(value)}; ${remedy}`);
 }
 
-function kindOf(value: unknown): string {
+/** A delayed event belongs to no state, so its timer could not follow a deadline. */
+export function misplacedDeadlineError(subject: string): Rejection {
+  const remedy = 'use it in `after`, or give the event a number of milliseconds';
+  return new Rejection('invalid', `the delay ${subject} comes from at(); ${remedy}`);
+}
+
+export function kindOf(value: unknown): string {
   if (value === undefined || value === null || typeof value === 'number') return String(value);
   if (value instanceof RealDate) return 'a Date';
   if (typeof value === 'object') return 'an object';
@@ -40,6 +47,7 @@ export function withCheckedDelay(action: unknown): unknown {
   if (!mayWait || delay === undefined || isNumber(delay)) return action;
   return observedAction(action, (resolved) => {
     const subject = typeof delay === 'string' ? `'${delay}'` : `of ${resolved.event.type}`;
+    if (deadlineOf(delay) !== undefined) throw misplacedDeadlineError(subject);
     assertDelay(subject, resolved.delay);
   });
 }

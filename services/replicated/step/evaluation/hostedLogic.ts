@@ -12,6 +12,7 @@ import { computeQuestionsOf } from '../messages/questions.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { checkDelaysOf } from './checkedDelays.js';
 import { checkGuardsOf } from './checkedGuards.js';
+import { type Deadlines, takeDeadlines } from './deadlineTimers.js';
 import { withPlannedTransitions } from './precomputedTransitions.js';
 
 export type HostedLogic =
@@ -23,6 +24,7 @@ export type HostedLogic =
       readonly logic: AnyActorLogic;
       /** Whether the order in which states were entered can affect a later step. */
       readonly isOrderSensitive: boolean;
+      readonly deadlines: Deadlines | undefined;
     }
   /** Pure logic such as `fromTransition`, which every server runs. */
   | { readonly kind: 'reducer'; readonly original: AnyActorLogic }
@@ -52,13 +54,14 @@ let canPlan: boolean | undefined;
 
 function hostMachine(original: AnyStateMachine): HostedChart {
   const machine = isolatedCopy(original);
+  const deadlines = takeDeadlines(machine);
   checkDelaysOf(machine);
   checkGuardsOf(machine);
   computeQuestionsOf(machine, original);
   const isOrderSensitive = hasEventlessRegion(original.root, false);
   canPlan ??= keepsBehaviour(withPlannedTransitions);
   const logic = canPlan ? withPlannedTransitions(machine) : machine;
-  return { kind: 'machine', original, machine, logic, isOrderSensitive };
+  return { kind: 'machine', original, machine, logic, isOrderSensitive, deadlines };
 }
 
 export function childLogic(parent: HostedLogic | undefined, src: string): HostedLogic | undefined {

@@ -1,4 +1,4 @@
-/** Delayed events, and activities that race with timers and with events that cancel them. */
+/** Delayed events, deadlines, and activities that race with timers and with cancellations. */
 
 import {
   type AnyEventObject,
@@ -13,6 +13,7 @@ import {
   type ActivityCall,
   activity,
 } from '../../../../../../services/replicated/step/activity.js';
+import { at } from '../../../../../../services/replicated/step/deadline.js';
 import type { Dice } from '../../../../../../testSupport/runs/dice.js';
 import {
   check,
@@ -39,6 +40,48 @@ const bell = createMachine({
     },
   },
 });
+
+/**
+ * Has one deadline, which each `move` sets anew. A `move` after the ring enters the state again.
+ * Each ring records the latest deadline, and the number of the entry.
+ */
+const alarm = createMachine(
+  {
+    // The first deadline is beyond the run, so the alarm rings only if its timer moves.
+    context: { count: 0, dueMs: Date.UTC(2500, 0), rung: [] },
+    initial: 'waiting',
+    states: {
+      waiting: {
+        entry: assign({ count: ({ context }: any) => context.count + 1 }),
+        after: {
+          due: {
+            actions: assign({
+              rung: ({ context: { rung, ...latest } }: any) => [
+                ...rung,
+                { ...latest, atMs: now() },
+              ],
+            }),
+          },
+        },
+        on: {
+          move: [
+            {
+              guard: ({ context }: any) => context.rung.length === context.count,
+              target: 'waiting',
+              reenter: true,
+              actions: 'move',
+            },
+            { actions: 'move' },
+          ],
+        },
+      },
+    },
+  } as never,
+  {
+    actions: { move: assign({ dueMs: ({ event }: any) => now() + event.ms }) },
+    delays: { due: at(({ context }: any) => context.dueMs) },
+  } as never,
+);
 
 /** Delivers one parcel at a time. A delivery that fails, is late or is recalled begins again. */
 function createCourier(deliver: (call: ActivityCall<number>) => Promise<number>): AnyStateMachine {
@@ -80,7 +123,7 @@ export function timerWorkload(dice: Dice): Workload {
     check(!dice.oneIn(5), 'the delivery has failed');
     return input;
   });
-  const machines = replicate({ bell, courier });
+  const machines = replicate({ bell, alarm, courier });
 
   /** The instances count what they have accepted, so only the last call must succeed. */
   async function send(
@@ -124,6 +167,17 @@ export function timerWorkload(dice: Dice): Workload {
     }
   }
 
+  async function move(world: World): Promise<void> {
+    const draw = () => ({ type: 'move', ms: world.dice.pick([-50, 0, 150, 600, 2_000]) });
+    for (const { count, rung } of await send(world, 'alarm', draw, 'rung')) {
+      const entries = Array.from({ length: count }, (_, n) => n + 1);
+      const rungEntries = rung.map((it: any) => it.count);
+      checkEqual('the entries in which an alarm rang', rungEntries, entries);
+      const isEarly = rung.some(({ atMs, dueMs }: any) => atMs < dueMs);
+      check(!isEarly, 'an alarm rang before its latest deadline:', rung);
+    }
+  }
+
   async function deliver(world: World): Promise<void> {
     pause = world.sleep;
     const draw = () => ({ type: world.dice.pick(['send', 'send', 'recall']) });
@@ -133,6 +187,10 @@ export function timerWorkload(dice: Dice): Workload {
 
   return {
     code: () => machines,
-    programs: { 'Timers Fire Once': ring, 'One Outcome Counts': deliver },
+    programs: {
+      'Timers Fire Once': ring,
+      'Deadlines Fire Once at Their Latest Value': move,
+      'One Outcome Counts': deliver,
+    },
   };
 }
