@@ -37,7 +37,12 @@ export type { ElectionReason, LossReason, RaftEvent } from './actors/observing/r
 export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
 export type { Stream } from './actors/observing/stream.js';
-export { RaftError, type RaftErrorCode, type RejectionReason } from './actors/raftError.js';
+export {
+  RaftError,
+  type RaftErrorCode,
+  type RejectionReason,
+  type SchemaIssue,
+} from './actors/raftError.js';
 export {
   type BootstrapOptions,
   bootstrapServer,

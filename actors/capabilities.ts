@@ -37,6 +37,8 @@ const liveCapabilities = {
   refusedMistakes: 10,
   /** An instance can ask another, and the command `deliverAsks` carries that between groups. */
   asks: 10,
+  /** Events and inputs from outside an instance are checked against its machine's schemas. */
+  schemas: 10,
   /** Servers without TLS demand that their peers prove the secret of the Raft port. */
   peerProofs: 10,
 } as const;

@@ -47,6 +47,13 @@ export type RejectionReason =
   | 'unsupported'
   | 'moved';
 
+/** One reason why an event or an input does not match its schema. */
+export interface SchemaIssue {
+  readonly message: string;
+  /** The keys that lead to the invalid value. */
+  readonly path: readonly (string | number)[];
+}
+
 /**
  * The error of every failed request. `code` identifies it, and `outcome` says if a retry is safe.
  *
@@ -76,6 +83,8 @@ export class RaftError extends Error {
   declare readonly reason?: RejectionReason;
   /** Set with `reason`. For `machine`, `cause` has the name and the data of the machine's error. */
   declare readonly origin?: 'machine' | 'library';
+  /** Set if a schema of the machine has rejected the call. `reason` is then `invalid`. */
+  declare readonly issues?: readonly SchemaIssue[];
 
   constructor(
     code: RaftErrorCode,

@@ -148,7 +148,7 @@ describe('imports', () => {
   const sockets = ['socket.io', 'socket.io-client', '@socket.io/redis-adapter'];
   const redisApps = ['bullmq', 'redlock', 'rate-limiter-flexible', ...sockets, ...caches];
   const tracing = ['@opentelemetry/api', '@opentelemetry/sdk-trace-node'];
-  const testTools = ['jiti', ...tracing, 'vite', 'playwright-core', 'axe-core', 'yaml'];
+  const testTools = ['jiti', ...tracing, 'vite', 'playwright-core', 'axe-core', 'yaml', 'zod'];
   const clients = ['redis', 'ioredis', ...redisApps, ...testTools, ...webServers];
   const testFolders = [...parts, 'diagram', 'cli', 'tools', 'bench', 'testSupport'];
 

@@ -84,6 +84,7 @@ import {
   type VersionCode,
 } from './step/machineVersions.js';
 import { type Finding, NotReplicable } from './step/validation/notReplicable.js';
+import { unusedSchemasIn } from './step/validation/schemas.js';
 import {
   unknownLinksIn,
   unnamedSiblingsIn,
@@ -524,6 +525,7 @@ function createVersionCode(
     if (staticFindings.length > 0) return staticFindings;
     const mistakes = [
       ...(unnamedSiblingsOption in options ? [] : unnamedSiblingsIn(name, machine)),
+      ...unusedSchemasIn(name, machine),
       ...unknownLinksIn(name, machine, [
         ...new Set([...Object.keys(machines), ...storedNames.values()]),
       ]),
@@ -563,6 +565,7 @@ function createVersionCode(
     earlier,
     autoUpgrade,
     observedMachines,
+    hasSchemas: entries.some(([, machine]) => machine.schemas !== undefined),
     ...stepOptions,
   };
 }

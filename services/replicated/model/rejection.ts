@@ -2,7 +2,7 @@
  * Why an event or a command was rejected. The library throws a {@link Rejection}. Any other error
  * of a step is the machine's own, whatever its text says.
  */
-import type { RejectionReason } from '../../../actors/raftError.js';
+import type { RejectionReason, SchemaIssue } from '../../../actors/raftError.js';
 
 export class Rejection extends Error {
   /** It is private, because a state may hold an error, and must not gain a field in a replay. */
@@ -15,6 +15,16 @@ export class Rejection extends Error {
 
   get reason(): RejectionReason {
     return this.#reason;
+  }
+}
+
+/** An event or an input does not match its schema. The call's id stays unused. */
+export class SchemaRejection extends Rejection {
+  readonly issues: readonly SchemaIssue[];
+
+  constructor(message: string, issues: readonly SchemaIssue[]) {
+    super('invalid', message);
+    this.issues = issues;
   }
 }
 

@@ -3,13 +3,15 @@ import { asError, RaftError } from '../../../actors/raftError.js';
 import { overloadRefusal } from '../../../machines/state/outcome.js';
 import { packErrorData } from './packing/errorData.js';
 import { unpackError } from './packing/packedState.js';
-import { isTemporary, Rejection, UnhandledActivityError } from './rejection.js';
+import { isTemporary, Rejection, SchemaRejection, UnhandledActivityError } from './rejection.js';
 import { reasonOfText } from './rejectionTexts.js';
 import type { Rejected } from './state/instanceCommand.js';
 
 export function encodeRejection(thrown: unknown): Rejected {
   const error = asError(thrown);
   const reason = error instanceof Rejection ? error.reason : 'threw';
+  if (error instanceof SchemaRejection)
+    return { error: error.message, reason, issues: error.issues };
   if (originOf(reason) === 'library') return { error: error.message, reason };
   const isWrapper = error instanceof Rejection || error instanceof UnhandledActivityError;
   const own = isWrapper ? asError(error.cause) : error;
@@ -24,14 +26,15 @@ export function isRejected(response: unknown): response is Rejected {
 }
 
 export function decodeRejection(rejected: Rejected): RaftError {
-  const { error: message, reason = reasonOfText(message) } = rejected;
+  const { error: message, reason = reasonOfText(message), issues } = rejected;
   if (reason === 'overloaded' && message === overloadRefusal.reason)
     return new RaftError('RAFT_OVERLOADED', 'notDone', message);
   const origin = originOf(reason);
   const code = reason === 'unfit' ? 'RAFT_VERSION' : 'RAFT_APPLY_THREW';
   const cause = origin === 'machine' ? unpackError({ ...rejected.cause, message }) : undefined;
-  const error = new RaftError(code, isTemporary(reason) ? 'notDone' : 'done', message, { cause });
-  return Object.assign(error, { origin, reason });
+  const outcome = isTemporary(reason) || issues !== undefined ? 'notDone' : 'done';
+  const error = new RaftError(code, outcome, message, { cause });
+  return Object.assign(error, { origin, reason }, issues && { issues });
 }
 
 function originOf(reason: Rejected['reason']): NonNullable<RaftError['origin']> {

@@ -21,6 +21,8 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry' | 'declined'> 
   readonly from?: number | undefined;
   /** Set for a client's event or an ask, whose step may reply. A call `withId` stores that. */
   readonly call?: 'plain' | 'withId';
+  /** Whether the event must match its schema. Default: true for a call. */
+  readonly needsCheck?: boolean;
   /** Set for a client's event that must have no effect unless a transition takes it. */
   readonly rejectsUnhandled?: boolean;
   /** Returns the outcome with this index, if the step may take it too; see `outcomeRuns.ts`. */

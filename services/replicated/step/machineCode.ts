@@ -13,6 +13,7 @@ import {
 } from '../model/state/instance.js';
 import type { InstanceStore } from '../model/state/instanceStore.js';
 import type { Draft } from '../model/stepResult.js';
+import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
 import { convertsPayloads, PayloadConverter } from './adapting/convertPayloads.js';
 import { ConversionCheck } from './adapting/droppedConversions.js';
@@ -20,7 +21,8 @@ import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceD
 import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
 import { type CodeVersions, publicNameOf, type VersionCode } from './machineVersions.js';
-import type { MachineStep } from './stepRunner.js';
+import type { MachineStep, Step } from './stepRunner.js';
+import { eventSchemaOf, parse, parseEvent, schemasOf } from './validation/schemas.js';
 import { beginWithKey, missingRejection } from './workflows.js';
 
 export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
@@ -43,13 +45,15 @@ export class MachineCode {
   /** Runs a machine. A server that has the step's logged result does not call this. */
   readonly compute = (step: MachineStep): Draft => {
     if (step.isImplicit) this.assertCreatable(step.address);
-    const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
+    const { base, delivery, input, seed, lastNumber } = this.#withCheckedPayload(
+      this.withCurrentPayload(step),
+    );
     const options = this.draftOptions(seed, lastNumber);
     const [versionCode, { address }] = [this.versionCode(), base];
     if (delivery !== undefined) return stepDraft(versionCode, base, delivery, options);
     const { machine, key } = parseAddress(address);
     this.assertNewKey(key, step.origin);
-    if (!step.isImplicit || !this.observesInput(machine))
+    if (!step.isImplicit || input !== undefined || !this.observesInput(machine))
       return beginDraft(versionCode, address, input, options, step.origin);
     return beginWithKey(
       key,
@@ -57,6 +61,44 @@ export class MachineCode {
       () => missingRejection(address, publicNameOf(versionCode, machine), 'needsInput'),
     );
   };
+
+  /**
+   * Checks the event of a message that is about to be stored. Returns the JSON of its schema's
+   * output, or null if it has no schema. Call it in a step.
+   */
+  acceptEvent(step: Step, from: number | undefined): string | null {
+    const { address, event } = step;
+    const base = { address, text: '{}', timers: [], activities: [], release: from ?? 1 };
+    const delivery = { event, from, needsCheck: true };
+    const current = this.withCurrentPayload({ ...step, base, delivery, input: undefined });
+    const checked = this.#withCheckedPayload(current);
+    return checked === current ? null : JSON.stringify(checked.delivery!.event);
+  }
+
+  /** Replaces an input, or an event from outside the instance, with the output of its schema. */
+  #withCheckedPayload(step: MachineStep): MachineStep {
+    const { address, delivery, input, seed } = step;
+    const versionCode = this.versionCode();
+    if (!versionCode.hasSchemas || !supports(this.host.store.semanticsLevel, 'schemas'))
+      return step;
+    const { machine, key } = parseAddress(address);
+    const hosted = versionCode.machines.get(machine);
+    // A finished instance may outlive its machine.
+    if (hosted === undefined) return step;
+    const schemas = schemasOf(hosted.chart.original);
+    const run = <T>(check: () => T): T => inSandbox(this.stepContext(seed), address, check);
+    if (delivery === undefined) {
+      if (schemas.input === undefined) return step;
+      const given = (): unknown => (input === undefined ? hosted.inputFor(key) : input.value);
+      const value = run(() => parse(schemas.input!, given(), 'the input'));
+      return { ...step, input: { value, from: versionCode.version } };
+    }
+    const isFromOutside = delivery.needsCheck ?? delivery.call !== undefined;
+    const schema = isFromOutside ? eventSchemaOf(schemas, delivery.event) : undefined;
+    if (schema === undefined) return step;
+    const event = run(() => parseEvent(schema, delivery.event));
+    return { ...step, delivery: { ...delivery, event } };
+  }
 
   /** Only earlier semantics start a log at the version of its first command's sender. */
   versionCode(_senderVersion?: number): VersionCode {

@@ -111,6 +111,8 @@ export interface VersionCode extends Migrations {
   readonly explicitMachines?: ReadonlyMap<string, ExplicitCause> | undefined;
   /** The machines for which no option says whether an event may create them without input. */
   readonly observedMachines?: ReadonlySet<string> | undefined;
+  /** Whether any machine has `schemas`. */
+  readonly hasSchemas?: boolean;
   /** The machines by their stored names, which commands and addresses use. */
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */

@@ -73,7 +73,7 @@ export interface VisibleState {
   readonly error?: string;
 }
 
-export interface WireError extends Pick<RaftError, 'origin' | 'reason'> {
+export interface WireError extends Pick<RaftError, 'origin' | 'reason' | 'issues'> {
   readonly code: RaftErrorCode;
   readonly outcome: RaftError['outcome'];
   readonly message: string;
@@ -149,7 +149,8 @@ export function isPermanent({ code }: WireError): boolean {
   return statusByPermanentCode[code] !== undefined;
 }
 
-export function statusOf({ code }: WireError): number {
+export function statusOf({ code, issues }: WireError): number {
+  if (issues !== undefined) return 400;
   return statusByPermanentCode[code] ?? (code === 'RAFT_HANDLER_THREW' ? 500 : 503);
 }
 
@@ -157,8 +158,8 @@ export function toRaftError({ code, outcome, message, ...rest }: WireError): Raf
   return Object.assign(new RaftError(code, outcome, message), reasonFieldsOf(rest));
 }
 
-export type ReasonFields = Pick<WireError, 'origin' | 'reason'>;
+export type ReasonFields = Pick<WireError, 'origin' | 'reason' | 'issues'>;
 
-export function reasonFieldsOf({ origin, reason }: ReasonFields): ReasonFields {
-  return reason === undefined ? {} : { origin, reason };
+export function reasonFieldsOf({ origin, reason, issues }: ReasonFields): ReasonFields {
+  return reason === undefined ? {} : { origin, reason, ...(issues && { issues }) };
 }

@@ -351,8 +351,8 @@ export class ClientEvents {
   }
 
   /** Whether an id remembers this rejection. */
-  protected isFinal({ reason }: Rejected): boolean {
-    return reason === undefined || !isTemporary(reason);
+  protected isFinal({ reason, issues }: Rejected): boolean {
+    return issues === undefined && (reason === undefined || !isTemporary(reason));
   }
 
   protected batchedSendOf(command: BatchCommand['commands'][number]): SendCommand | undefined {

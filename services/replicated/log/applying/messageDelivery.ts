@@ -30,6 +30,7 @@ import { publicAddressOf } from '../../step/machineVersions.js';
 import { cancellation, isNotice, type LinkOutcome, stopEvent } from '../../step/messages/links.js';
 import { isAsk } from '../../step/messages/questions.js';
 import { applyLinkEnd, awaitingActorsOf, deliveryOf, startChild } from './linkDelivery.js';
+import { needsCheck, withVerdict } from './messageChecks.js';
 import { OutcomeRuns, outcomesAfter } from './outcomeRuns.js';
 import { hasMemoryToHold, type Refusal, type RejectedMessages } from './rejectedMessages.js';
 import type { CoreParts } from './timers.js';
@@ -339,7 +340,7 @@ export class MessageDelivery {
   protected hold(message: Message, _heldSinceMs: number | undefined): boolean {
     const isSignal = isNotice(message) && message.event.length <= limits.signalBytesMax;
     if (!isSignal && !this.hasMemoryToHold(message)) return false;
-    return this.parts.inbox.add(this.withIdentity(message));
+    return this.parts.inbox.add(this.withIdentity(withVerdict(this.parts, message)));
   }
 
   protected hasMemoryToHold(message: Message): boolean {
@@ -400,7 +401,12 @@ export class MessageDelivery {
         return heldSinceMs === undefined ? { reason: 'failed' } : 'backpressure';
       return steps.applyEvent(
         address,
-        { event, from: message.release, ...(isAsk(message) && { call: 'plain' }) },
+        {
+          event,
+          from: message.release,
+          needsCheck: needsCheck(message),
+          ...(isAsk(message) && { call: 'plain' }),
+        },
         seedOf(context.logTimeMs, address),
         'message',
       );

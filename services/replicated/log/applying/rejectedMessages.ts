@@ -24,6 +24,7 @@ import { type Delivery, type Draft, madeBy } from '../../model/stepResult.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import type { UndeliveredEvent } from '../../step/messages/sendToInstance.js';
 import { inboxEvent } from '../../step/stepRunner.js';
+import { withVerdict } from './messageChecks.js';
 import type { ReturnReason } from './outgoingMessages.js';
 import type { CoreParts } from './timers.js';
 
@@ -69,15 +70,16 @@ export class RejectedMessages {
   }
 
   /** Returns or keeps a message. Returns false if the message must wait. */
-  settle(message: Message, refusal: Refusal): boolean {
+  settle(rejected: Message, refusal: Refusal): boolean {
+    const message = withVerdict(this.parts, rejected);
     const { reason } = refusal;
     const entersInbox = reason === 'failed' && !message.isDeadLetter;
     const error = refusal.error ?? (entersInbox ? undefined : refusalTexts[reason]);
     if (message.isDeadLetter || !this.mayTake(message.from, '@undelivered'))
       return this.keep(message, error);
-    const { to, link, create, droppable } = message;
+    const { to, link, create, droppable, isAccepted } = message;
     const failureId = error === undefined ? this.failureIdOf(to) : undefined;
-    const original = copyJson({ to, link, create, droppable, error, failureId });
+    const original = copyJson({ to, link, create, droppable, error, failureId, isAccepted });
     this.parts.outgoing.returnToSender(message, reason, original as Message['original']);
     return true;
   }

@@ -4,14 +4,14 @@
  */
 
 import type { EventObject } from 'xstate';
-import type { RejectionReason } from '../../../../actors/raftError.js';
+import type { RejectionReason, SchemaIssue } from '../../../../actors/raftError.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
 import { isSameList } from '../../../../machines/basics/arrays.js';
 import { limits } from '../../model/limits.js';
 import { packErrorData, withErrorData } from '../../model/packing/errorData.js';
 import { type Packed, pack, unpack } from '../../model/packing/pack.js';
 import { applyPatch, createPatch, type TextPatch } from '../../model/packing/textPatch.js';
-import { Rejection, UnhandledActivityError } from '../../model/rejection.js';
+import { Rejection, SchemaRejection, UnhandledActivityError } from '../../model/rejection.js';
 import { type Activity, emptyList, type Timer } from '../../model/state/instance.js';
 import { headOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
@@ -53,6 +53,7 @@ interface LoggedError {
   readonly cause?: LoggedError;
   /** Set for an error of the library. */
   readonly reason?: RejectionReason;
+  readonly issues?: readonly SchemaIssue[];
   /** The data fields of a machine's error. */
   readonly dataJson?: string;
 }
@@ -225,7 +226,8 @@ function encodeError(thrown: unknown): LoggedError {
   };
 }
 
-function detailsOf(thrown: unknown): Pick<LoggedError, 'cause' | 'reason' | 'dataJson'> {
+function detailsOf(thrown: unknown): Pick<LoggedError, 'cause' | 'reason' | 'issues' | 'dataJson'> {
+  if (thrown instanceof SchemaRejection) return { issues: thrown.issues };
   if (thrown instanceof UnhandledActivityError) return { cause: encodeError(thrown.cause) };
   return thrown instanceof Rejection ? { reason: thrown.reason } : packErrorData(thrown);
 }
@@ -252,7 +254,8 @@ function decodeError(logged: LoggedError): Error {
   return withErrorData(Object.assign(createError(logged), fields), dataJson);
 }
 
-function createError({ kind, message, cause, reason }: LoggedError): Error {
+function createError({ kind, message, cause, reason, issues }: LoggedError): Error {
+  if (issues !== undefined) return new SchemaRejection(message, issues);
   if (kind === 'wait') return new Backpressure(message, reason);
   if (kind === 'timeout') return new StepTimeout(message);
   if (kind === 'other' && reason !== undefined) return new Rejection(reason, message);

@@ -190,7 +190,14 @@ export interface Message {
   /** Set on a bounce whose message goes back to its receiver unless the sender takes it. */
   readonly original?: Pick<
     Message,
-    'to' | 'link' | 'create' | 'droppable' | 'returnUnhandled' | 'error' | 'failureId'
+    | 'to'
+    | 'link'
+    | 'create'
+    | 'droppable'
+    | 'returnUnhandled'
+    | 'error'
+    | 'failureId'
+    | 'isAccepted'
   >;
   /** Set once the sender has had a bounce of this message, and has not taken it. */
   readonly isDeclined?: true;
@@ -198,6 +205,8 @@ export interface Message {
   readonly error?: string;
   /** The failure of the receiver because of which the message was offered to its sender. */
   readonly failureId?: number;
+  /** Whether the message has passed its schema; see `applying/messageChecks.ts`. */
+  readonly isAccepted?: boolean;
   /** Set if the message is in an inbox because its receiver has failed. */
   readonly isKept?: true;
   /** Set with `isParked` while the message is stored as a dead letter. */

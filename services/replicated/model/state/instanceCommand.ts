@@ -1,7 +1,7 @@
 /** The commands, queries and results of replicated machines, and their validation. */
 
 import type { EventObject } from 'xstate';
-import type { RejectionReason } from '../../../../actors/raftError.js';
+import type { RejectionReason, SchemaIssue } from '../../../../actors/raftError.js';
 import { limits } from '../limits.js';
 import { type Packed, unpack } from '../packing/pack.js';
 import type { PackedState } from '../packing/packedState.js';
@@ -110,6 +110,8 @@ export const commandLimits = {
 export interface Rejected {
   readonly error: string;
   readonly reason?: RejectionReason;
+  /** Set if a schema has rejected the call. It needs feature level 10. */
+  readonly issues?: readonly SchemaIssue[];
   /** The machine's own error, without its message. */
   readonly cause?: { readonly name: string; readonly code?: string; readonly dataJson?: string };
 }

@@ -81,6 +81,8 @@ export interface StoredChart {
   readonly fields?: Readonly<Record<string, readonly FieldPath[]>>;
   /** Whether no event creates the instances. Absent below feature level 10. */
   readonly needsStart?: boolean;
+  /** Set if the machine has schemas for events. Absent below feature level 10. */
+  readonly checksEvents?: true;
   /** See `conversionsOf`. A group's active chart also has those of its predecessors. */
   readonly conversions?: Readonly<Record<string, number>>;
 }
@@ -148,7 +150,8 @@ export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
 /** Returns the charts as a group records them under this version of the semantics. */
 export function recordedAt(semanticsLevel: number, set: ChartSet): ChartSet {
   if (supports(semanticsLevel, 'contextFields')) return set;
-  const charts = set.charts.map(({ fields: _fields, needsStart: _needsStart, ...level9 }) => {
+  const charts = set.charts.map((chart) => {
+    const { fields: _fields, needsStart: _needsStart, checksEvents: _checks, ...level9 } = chart;
     const layout = level9.layout.split('+', 2).join('+');
     if (supports(semanticsLevel, 'enteredStates')) return { ...level9, layout };
     const { actions: _actions, ...level8 } = level9;
@@ -227,16 +230,18 @@ export class StoredCharts implements Catalog {
    */
   relabelledBy(own: ChartSet): ChartSet | undefined {
     const { active } = this.packed;
-    const charts = active.charts.map((chart) => {
+    const charts = active.charts.map(({ checksEvents: _, ...chart }) => {
       const {
+        checksEvents,
         actions,
         fields,
         needsStart = false,
       } = own.charts.find((it) => it.name === chart.name)!;
-      return { ...chart, actions: actions!, ...(fields && { fields, needsStart }) };
+      const level10 = fields && { fields, needsStart, ...(checksEvents && { checksEvents }) };
+      return { ...chart, actions: actions!, ...level10 };
     });
     const [old, next] = [active.charts, charts].map((all) =>
-      JSON.stringify(all.map(({ actions, needsStart }) => [actions, needsStart])),
+      JSON.stringify(all.map((it) => [it.actions, it.needsStart, it.checksEvents])),
     );
     const { fieldsId } = own;
     if (old === next && fieldsId === active.fieldsId) return undefined;

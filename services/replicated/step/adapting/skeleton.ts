@@ -42,6 +42,7 @@ import { at } from '../deadline.js';
 import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type CodeVersions, publicNameOf, type VersionCode } from '../machineVersions.js';
 import { instance as linkLogic } from '../messages/instanceLogic.js';
+import { schemasOf } from '../validation/schemas.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { actionLabelsOf, labelsByMachine } from './actionLabels.js';
 import { fieldsByMachine, initialFieldsOf } from './contextFields.js';
@@ -100,7 +101,9 @@ function withDetails(chart: StoredChart, versionCode: VersionCode): StoredChart 
   const layout = [chart.layout, hashOf(reaches), ...(hasFields ? [hashOf(fields)] : [])].join('+');
   const needsStart = versionCode.explicitMachines?.has(chart.name) === true;
   const details = { reactions, actions, layout, handlers: hashHandlers(original.root) };
-  return { ...chart, ...details, fields, needsStart, ...conversionsOf(versionCode, chart.name) };
+  const checks = schemasOf(original).events && { checksEvents: true as const };
+  const conversions = conversionsOf(versionCode, chart.name);
+  return { ...chart, ...details, fields, needsStart, ...checks, ...conversions };
 }
 
 /** Returns the logic of all activities that a worker with this code can run. */
@@ -136,7 +139,14 @@ export function storedChartOf(
   publicName: string,
   skeleton: ChartSkeleton,
 ): StoredChart {
-  const layoutOf = ({ config, delays, actors, inline, links, deadlines }: ChartSkeleton): unknown => [
+  const layoutOf = ({
+    config,
+    delays,
+    actors,
+    inline,
+    links,
+    deadlines,
+  }: ChartSkeleton): unknown => [
     config,
     delays,
     Object.entries(actors).map(([src, it]) => [src, typeof it === 'object' ? layoutOf(it) : it]),

@@ -210,6 +210,8 @@ export class InstanceAccess {
     const { machine, key } = this.#subject;
     const message = this.#rules.explain?.({ ...this.#subject, message: error.message, error });
     if (typeof message === 'string') return { message, ...reasonFieldsOf(error) };
+    // The issues concern only what the sender has sent.
+    if (error.issues !== undefined) return { message: error.message, ...reasonFieldsOf(error) };
     const summary = `${machine}/${key} ${fallback}`;
     if (!isReader && !senderReasons.has(error.reason)) return { message: summary };
     return { message: remedy ? `${summary}: ${remedy}` : summary, ...reasonFieldsOf(error) };

@@ -186,6 +186,7 @@ export class ActorService {
       const visible = access.explain(error, 'rejected the event', mayRead, remedy);
       return { error: { code: 'RAFT_APPLY_THREW', outcome: error.outcome, ...visible } };
     });
+    if (request.events.length === 1 && result.created !== true) assertValid(outcomes[0]);
     return {
       state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
       ...(mayRead && !snapshot && !request.omitsState && { isMissing: true }),
@@ -279,9 +280,16 @@ async function rethrowForClient(error: unknown, access: InstanceAccess): Promise
   // This handler is ahead of the servers, so the client retries and `onError` is told.
   if (error.reason === 'unknownMachine') throw error;
   // A client retries after RAFT_OVERLOADED, and gives up after RAFT_APPLY_THREW.
-  const code = error.outcome === 'notDone' ? 'RAFT_OVERLOADED' : error.code;
+  const mayPass = error.outcome === 'notDone' && error.issues === undefined;
+  const code = mayPass ? 'RAFT_OVERLOADED' : error.code;
   const visible = access.explain(error, 'rejected the request', await access.isReader());
   throw new RejectedRequest(code, visible.message, visible);
+}
+
+/** A request whose only event does not match its schema is rejected as a whole, with 400. */
+function assertValid(outcome: Outcome | undefined): void {
+  if (outcome === undefined || !('error' in outcome) || outcome.error.issues === undefined) return;
+  throw new RejectedRequest(outcome.error.code, outcome.error.message, outcome.error);
 }
 
 function hasReason(reason: Rejected['reason']): (outcome: EventOutcome) => boolean {
