@@ -6,7 +6,7 @@ import { parseBuiltInEvent } from '../../../../machines/xstate/xstateInternals.j
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
-import { Rejection } from '../../model/rejection.js';
+import { Rejection, SchemaRejection } from '../../model/rejection.js';
 import { handlersOf } from '../../model/state/codeIdentity.js';
 import { addressOf, type Instance, parseAddress } from '../../model/state/instance.js';
 import { unpackEvent } from '../../model/state/instanceCommand.js';
@@ -419,11 +419,12 @@ export class MessageDelivery {
       if (instance === undefined && context.store.receipts.isKeyUsed(address))
         return { reason: 'final' };
       const error = errorTextOf(thrown);
-      if (instance === undefined) return { reason: 'threw', error };
+      const reason = thrown instanceof SchemaRejection ? 'invalid' : 'threw';
+      if (instance === undefined) return { reason, error };
       writer.reportRejection(address, event, asError(thrown));
       if (instance.failure !== undefined) return { reason: 'failed', error };
       const isActive = parseState(instance.text).status === 'active';
-      return isActive ? { reason: 'threw', error } : { reason: 'final' };
+      return isActive ? { reason, error } : { reason: 'final' };
     }
   }
 

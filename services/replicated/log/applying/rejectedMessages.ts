@@ -47,6 +47,7 @@ const rejectionReasons = {
   final: 'ended',
   failed: 'failed',
   threw: 'threw',
+  invalid: 'invalid',
   unhandled: 'invalid',
   missing: 'missing',
 } as const;
@@ -57,6 +58,7 @@ const refusalTexts = {
   missing: 'its receiver does not exist',
   unhandled: 'no transition takes it',
   threw: 'its receiver has thrown',
+  invalid: 'a schema has rejected it',
   failed: 'its receiver has failed',
 } as const;
 

@@ -48,7 +48,7 @@ export interface UndeliveredEvent {
    * Why the receiver rejected the message: it is in a `final` state, it has `failed`, its
    * machine `threw` on the event, it left the event `unhandled`, or it is `missing`.
    */
-  readonly reason: 'final' | 'failed' | 'threw' | 'unhandled' | 'missing';
+  readonly reason: 'final' | 'failed' | 'threw' | 'invalid' | 'unhandled' | 'missing';
 }
 
 export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
