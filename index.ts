@@ -17,9 +17,9 @@ export {
 export type { Random } from './actors/basics/random.js';
 export type { CallOptions, WatchOptions } from './actors/client/asyncClient.js';
 export {
-  type Client,
   type ClientOf,
   type ClientOptions,
+  type CommandClient,
   createClient,
 } from './actors/client/createClient.js';
 export type { RequestPort } from './actors/client/sessionClient.js';
@@ -199,6 +199,7 @@ export type {
   StartResult,
 } from './services/replicated/client/replicatedLogic.js';
 export type { ResultOptions } from './services/replicated/client/resultCall.js';
+export type { Client, ListOptions, ListOptionsOf } from './services/replicated/clientTypes.js';
 export type { HistoryOptions } from './services/replicated/log/applying/historyRecorder.js';
 export type {
   InstanceResult,
@@ -210,8 +211,6 @@ export {
   type ActorQuery,
   type InstancePage,
   type ListedInstance,
-  type ListOptions,
-  type ListOptionsOf,
   type Replicated,
   type ReplicateOptions,
   replicate,

@@ -39,11 +39,16 @@ import { memoryStore } from './store/memoryStore.js';
 import { type Clock, systemClock } from './time/clock.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
-export interface ClusterOptions<C, R, Q = never, A = never> {
+/** A state machine's factory, which may give the cluster further methods, as `replicate` does. */
+export type ClusterStateMachine<C, R, Q, A, Methods> = MakeStateMachine<C, R, Q, A> & {
+  clientMethods?(cluster: Connection<C, R, Q, A>): Methods;
+};
+
+export interface ClusterOptions<C, R, Q = never, A = never, Methods = unknown> {
   /** The number of servers, from 1 to 7. */
   readonly servers: number;
   /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
-  readonly stateMachine: MakeStateMachine<C, R, Q, A>;
+  readonly stateMachine: ClusterStateMachine<C, R, Q, A, Methods>;
   /** Serializes commands, queries and results. Defaults to JSON. */
   readonly codec?: Codec;
   /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
@@ -85,7 +90,8 @@ const knownOptions: KnownOptions<ClusterOptions<unknown, unknown>> = {
 };
 
 /**
- * Bootstraps and starts a cluster. Resolves once it has a leader.
+ * Bootstraps and starts a cluster. Resolves once it has a leader. A cluster of the result of
+ * `replicate` is also a `Client` of those machines.
  *
  * @example
  * ```ts
@@ -100,9 +106,9 @@ const knownOptions: KnownOptions<ClusterOptions<unknown, unknown>> = {
  * await cluster.stop();
  * ```
  */
-export async function createCluster<C, R, Q = never, A = never>(
-  options: ClusterOptions<C, R, Q, A>,
-): Promise<Cluster<C, R, Q, A>> {
+export async function createCluster<C, R, Q = never, A = never, Methods = unknown>(
+  options: ClusterOptions<C, R, Q, A, Methods>,
+): Promise<Cluster<C, R, Q, A> & Methods> {
   assertKnownOptions('createCluster', options, knownOptions);
   const { codec = jsonCodec } = options;
   if (!(Number.isInteger(options.servers) && options.servers >= 1 && options.servers <= 7)) {
@@ -120,7 +126,7 @@ export async function createCluster<C, R, Q = never, A = never>(
     throw error;
   }
   await leaderElected;
-  return cluster;
+  return Object.assign(cluster, options.stateMachine.clientMethods?.(cluster));
 }
 
 const knownChanges: KnownOptions<ClusterChange> = { add: true, remove: true };

@@ -52,8 +52,8 @@ export type { Monitorable } from '../services/platform/operations/monitoring/sou
 export { aclFile } from '../services/platform/redis/nodeAclFile.js';
 export type { FeedPage } from '../services/replicated/client/feedTypes.js';
 export type { ReplicatedLogic } from '../services/replicated/client/replicatedLogic.js';
+export type { Client } from '../services/replicated/clientTypes.js';
 export type { InstanceCounts } from '../services/replicated/reads/listing/scanInstances.js';
-export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
 export { connect } from '../services/replicated/server/client/nodeConnect.js';
 export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';
 export {

@@ -15,7 +15,7 @@ export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'
 }
 
 /** A typed, promise-based client. Each command is applied exactly once. */
-export interface Client<C, R, Q = void, A = unknown>
+export interface CommandClient<C, R, Q = void, A = unknown>
   extends Pick<
     AsyncClient<C, R, Q, A>,
     'execute' | 'query' | 'watch' | 'stop' | typeof Symbol.asyncDispose
@@ -23,7 +23,9 @@ export interface Client<C, R, Q = void, A = unknown>
 
 /** The client type for a state machine, as in `ClientOf<typeof counter>`. */
 export type ClientOf<M> =
-  M extends MakeStateMachine<infer C, infer R, infer Q, infer A> ? Client<C, R, Q, A> : never;
+  M extends MakeStateMachine<infer C, infer R, infer Q, infer A>
+    ? CommandClient<C, R, Q, A>
+    : never;
 
 const portsByClient = new WeakMap<object, RequestPort>();
 
@@ -69,7 +71,7 @@ const knownClientOptions: KnownOptions<ClientOptions> = {
  */
 export function createClient<C, R, Q = void, A = unknown>(
   options: ClientOptions,
-): Client<C, R, Q, A> {
+): CommandClient<C, R, Q, A> {
   assertKnownOptions('createClient', options, knownClientOptions);
   const { clock = systemClock(), port, ...rest } = options;
   const client = new AsyncClient<C, R, Q, A>({ ...rest, port, clock });
@@ -80,7 +82,7 @@ export function createClient<C, R, Q = void, A = unknown>(
     stopPromise ??= flushSenders([publicClient], clock)?.then(stopNow) ?? stopNow();
     return stopPromise;
   };
-  const publicClient: Client<C, R, Q, A> & Pick<typeof client, 'isDirect'> = {
+  const publicClient: CommandClient<C, R, Q, A> & Pick<typeof client, 'isDirect'> = {
     isDirect: true,
     execute: (command, callOptions) => client.execute(command, callOptions),
     query: (query, callOptions) => client.query(query, callOptions),

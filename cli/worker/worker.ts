@@ -4,8 +4,8 @@ import { RaftError } from '../../actors/raftError.js';
 import { systemClock } from '../../actors/time/clock.js';
 import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
+import type { Client } from '../../services/replicated/clientTypes.js';
 import { logStrayRejections } from '../../services/replicated/sandbox/nodeActivityScope.js';
-import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   startWorker,
@@ -60,7 +60,7 @@ async function work(file: string, flags: WorkerFlags, http: HttpPort): Promise<v
 }
 
 /** A worker may start before its cluster, so only a refusal ends the attempts. */
-async function connectWhenUp(flags: WorkerFlags): Promise<MachinesClient> {
+async function connectWhenUp(flags: WorkerFlags): Promise<Client> {
   const { servers, cluster, plainTextBeyondLoopback } = flags;
   const paths = tlsPathsOf(flags);
   const token = readTokenFile(flags.clientTokenFile) ?? (paths ? undefined : flags.password);

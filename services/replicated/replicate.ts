@@ -32,17 +32,17 @@ import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'x
 import type { Surroundings } from '../../actors/applying/stateMachine.js';
 import { warnOnce } from '../../actors/basics/warnings.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
-import type { ReadOptions } from '../../actors/server.js';
 import { assertKnownOptions, type KnownOptions } from '../../machines/basics/knownOptions.js';
 import type { ServerId } from '../../machines/state/entry.js';
-import type { ListOrder } from '../platform/operations/admin/actorAdmin.js';
 import { type ChartOutline } from '../platform/operations/admin/chartOutline.js';
 import type { Shardable } from '../platform/sharding/shardable/shardable.js';
+import { clientMethods } from './client/clientMethods.js';
 import type { FeedOptions, FeedPage } from './client/feedTypes.js';
 import type { ActorConnection } from './client/followChanges.js';
 import { MachineAccess } from './client/machineAccess.js';
 import type { ReplicatedLogic } from './client/replicatedLogic.js';
 import { upgrade as upgradeLog } from './client/requestUpgrade.js';
+import type { Client, ListOptionsOf, MachinesByName } from './clientTypes.js';
 import { Instances } from './instances.js';
 import { GroupWorker, type GroupWorkerOptions } from './leader/activities/groupWorker.js';
 import { reportActionError } from './leader/activities/reportActionError.js';
@@ -67,7 +67,6 @@ import { parseAddress } from './model/state/instance.js';
 import type { InstanceResult, InstanceView } from './model/state/instanceCommand.js';
 import { shardCount } from './model/state/shardMapping.js';
 import { outlineOf } from './reads/listing/describeMachines.js';
-import type { InstanceFilter } from './reads/listing/listFilter.js';
 import type { InstanceCounts } from './reads/listing/scanInstances.js';
 import type { Interrupter } from './sandbox/interrupter.js';
 import { systemInterrupter } from './sandbox/nodeInterrupter.js';
@@ -92,9 +91,9 @@ import {
 } from './step/validation/validateMachine.js';
 import { validatePayloads } from './step/validation/validatePayloads.js';
 import { canEnd, type ExplicitCause, observedInput } from './step/workflows.js';
-import type { FieldPath, FilterOf, InstanceOf, LogicOf } from './strictTypes.js';
+import type { FieldPath, InstanceOf, LogicOf } from './strictTypes.js';
 
-export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
+export type { MachinesByName };
 
 /** An event and the instance that it is addressed to. */
 export type ActorCommand<Ms extends MachinesByName> = {
@@ -210,25 +209,6 @@ export interface ReplicateOptions<
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
 
-export interface ListOptions<Name extends string = string>
-  extends InstanceFilter,
-    ListOrder,
-    ReadOptions {
-  /** Selects the instances of this machine. Default: all machines. */
-  readonly machine?: Name | undefined;
-  /** The size of the page, from 1 to 1,000. Default: 100. */
-  readonly limit?: number | undefined;
-  /** The `cursor` of the previous page. */
-  readonly cursor?: string | undefined;
-}
-
-/** {@link ListOptions} with the states and fields of the machines that `K` names. */
-export type ListOptionsOf<Ms extends MachinesByName, K extends keyof Ms & string> = Omit<
-  ListOptions<K>,
-  keyof FilterOf<never>
-> &
-  FilterOf<Ms[K]>;
-
 export type ListedInstance<Ms extends MachinesByName, Name extends keyof Ms = keyof Ms> = {
   [K in Name]: {
     readonly machine: K;
@@ -274,6 +254,13 @@ export interface Replicated<Ms extends MachinesByName, Defaulted extends keyof M
     onWarning?: Diagnostics['onWarning'],
     diagnostics?: Diagnostics,
   ): GroupWorker;
+  /** Returns the methods that make a cluster or a server of these machines a {@link Client}. */
+  clientMethods(
+    connection: ActorConnection,
+  ): Pick<
+    Client<{ readonly types?: { readonly machines: Ms; readonly defaulted: Defaulted } }>,
+    'actor' | 'list' | 'count' | 'changes'
+  >;
   /** Returns the shards of a command or query, for `ShardedClient`. */
   shardsOf(request: ActorCommand<Ms> | ActorQuery<Ms>): readonly number[];
   /** Returns a page of the instances that match, by default ordered by machine and key. */
@@ -377,7 +364,7 @@ const knownHistoryOptions: KnownOptions<HistoryOptions> = { entries: true, paylo
  * });
  * const machines = replicate({ order });
  * const cluster = await createCluster({ servers: 3, stateMachine: machines });
- * const { snapshot } = await machines.actor(cluster, 'order', '7').execute({ type: 'pay' });
+ * const { snapshot } = await cluster.actor('order', '7').execute({ type: 'pay' });
  * console.log(snapshot.value); // paid
  * await cluster.stop();
  * ```
@@ -453,6 +440,8 @@ export function replicate(
     );
   };
   const access = new MachineAccess(newest, new Map(known), chartsOf);
+  const names = new Map(known.map(([name, { hosted }]) => [name, { hosted: { name: hosted.name } }]));
+  const catalog = { versionCode: newest, machines: names, chartsOf };
   const actor = (connection: ActorConnection, name: string, key: string) =>
     access.actor(connection, name, key, connection?.isTolerant);
   const upgrade: Replicated<any>['upgrade'] = (connection, callOptions) =>
@@ -482,6 +471,7 @@ export function replicate(
     storedNameOf: (name: string) => storedNameOf(newest, name),
     versionCode: newest,
     createWorker,
+    clientMethods: (connection: ActorConnection) => clientMethods(connection, catalog),
     actor,
     upgrade,
     list: access.list.bind(access),

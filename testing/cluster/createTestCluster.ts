@@ -5,7 +5,7 @@
  */
 
 import { map, NEVER, type Observable, type SchedulerLike, Subject, type Subscription } from 'rxjs';
-import { jsonCodec, type MakeStateMachine } from '../../actors/applying/stateMachine.js';
+import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import {
   AsyncClient,
   type CallOptions,
@@ -13,7 +13,7 @@ import {
 } from '../../actors/client/asyncClient.js';
 import { abandonSenders, flushMsMax, hasBusySenders } from '../../actors/client/busySenders.js';
 import type { RequestPort } from '../../actors/client/sessionClient.js';
-import type { ClusterChange } from '../../actors/cluster.js';
+import type { ClusterChange, ClusterStateMachine } from '../../actors/cluster.js';
 import { assertKnownChange } from '../../actors/cluster.js';
 import {
   type ChangeOptions,
@@ -45,7 +45,7 @@ import { isThenable } from '../charts/systemUnderTest.js';
 import { IdleSkipping } from './idleSkipping.js';
 import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
-export interface TestClusterOptions<C, R, Q = never, A = never> {
+export interface TestClusterOptions<C, R, Q = never, A = never, Methods = unknown> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
   /** Number of spare servers that can join later, 0 to 7 (default 0). They get the next ids. */
@@ -58,7 +58,7 @@ export interface TestClusterOptions<C, R, Q = never, A = never> {
    */
   readonly startDate?: Date | number | undefined;
   /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
-  readonly stateMachine: MakeStateMachine<C, R, Q, A>;
+  readonly stateMachine: ClusterStateMachine<C, R, Q, A, Methods>;
   /**
    * An RxJS operator that is applied to the RPCs between each pair of servers. Operators such as
    * `delay` run in virtual time. If it throws, the call that advances time rejects with the error.
@@ -123,7 +123,8 @@ const optionNames: KnownOptions<TestClusterOptions<unknown, unknown>> = {
 };
 
 /**
- * Creates a cluster and starts its servers. There is no leader until virtual time advances.
+ * Creates a cluster and starts its servers. There is no leader until virtual time advances. A
+ * cluster of the result of `replicate` is also a `Client` of those machines.
  *
  * @example
  * ```ts
@@ -142,11 +143,12 @@ const optionNames: KnownOptions<TestClusterOptions<unknown, unknown>> = {
  * await cluster.stop();
  * ```
  */
-export function createTestCluster<C, R, Q = never, A = never>(
-  options: TestClusterOptions<C, R, Q, A>,
-): TestCluster<C, R, Q, A> {
+export function createTestCluster<C, R, Q = never, A = never, Methods = unknown>(
+  options: TestClusterOptions<C, R, Q, A, Methods>,
+): TestCluster<C, R, Q, A> & Methods {
   assertKnownOptions('createTestCluster', options, optionNames);
-  return new SimulatedCluster(options);
+  const cluster = new SimulatedCluster<C, R, Q, A>(options);
+  return Object.assign(cluster, options.stateMachine.clientMethods?.(cluster));
 }
 
 class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {

@@ -76,7 +76,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
         'bootstrapServer Server',
       ),
       topic('joinServer', 'JoinOptions'),
-      topic('createClient', 'ClientOptions', 'Client'),
+      topic('createClient', 'ClientOptions', 'CommandClient'),
       topic('RaftError', '', 'RaftErrorCode'),
       topic('restoreServer', 'RestoreServerOptions', 'backup'),
       topic(
@@ -107,7 +107,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
   'raftchart/client': {
     runsIn: 'Node',
     guide: '2-guides/actors/clients.md',
-    topics: [topic('connect', 'ConnectOptions', 'MachinesClient RaftError')],
+    topics: [topic('connect', 'ConnectOptions', 'Client RaftError')],
   },
   'raftchart/kv': {
     runsIn: 'Node',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createActor, toPromise } from 'xstate';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
-import type { ListOptions } from '../../../services/replicated/replicate.js';
+import type { ListOptions } from '../../../services/replicated/clientTypes.js';
 import { ClusterLayout } from '../../harness/clusterLayout.js';
 import { makeBenchFolder, spawnLogged } from '../../harness/processes.js';
 import { delayedPorts, range, type System, untilSuccess } from './system.js';

@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { sleep } from '../../../cli/polling.js';
-import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
+import type { Client } from '../../../services/replicated/clientTypes.js';
 import { type Application, type Fault, type Site, shuffled } from './application.js';
 import { Bank } from './bank.js';
 import { billingModule, journalText, nameOf, type Revision } from './billingModule.js';
@@ -42,7 +42,7 @@ export class Billing implements Application {
   readonly #bankPort: number;
   readonly #bankServer: Server;
   #version = 1;
-  #client: MachinesClient | undefined;
+  #client: Client | undefined;
   #worker: ManagedProcess | undefined;
   #workerCount = 0;
 
@@ -90,7 +90,7 @@ export class Billing implements Application {
     return customer;
   }
 
-  async #connect(): Promise<MachinesClient> {
+  async #connect(): Promise<Client> {
     const { cluster, timeline } = this.#site;
     const path = join(cluster.installation.packageFolder, 'dist/exports/node.js');
     const { connect } = await import(pathToFileURL(path).href);
@@ -212,7 +212,7 @@ function bankServer(bank: Bank): Server {
   return server;
 }
 
-function actorJournals(client: () => MachinesClient): JournalClient {
+function actorJournals(client: () => Client): JournalClient {
   const journal = (key: string) => client().actor('journal', key);
   return {
     async append(key, tag, type) {

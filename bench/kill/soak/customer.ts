@@ -1,6 +1,6 @@
 /** A batch of the billing application: one customer, who pays a few invoices. */
 import type { RaftError } from '../../../actors/raftError.js';
-import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
+import type { Client } from '../../../services/replicated/clientTypes.js';
 import { type Bank, centsMax, type Order } from './bank.js';
 import type { Batch } from './ledger.js';
 import type { Timeline } from './timeline.js';
@@ -46,11 +46,11 @@ export class Customer implements Batch {
   /** Calls have ids, and are repeated until their outcome is known. */
   readonly doubtfulKeys = [];
   readonly #name: string;
-  readonly #client: () => MachinesClient;
+  readonly #client: () => Client;
   readonly #timeline: Timeline;
   #payments: readonly Payment[] = [];
 
-  constructor(name: string, client: () => MachinesClient, timeline: Timeline) {
+  constructor(name: string, client: () => Client, timeline: Timeline) {
     this.#name = name;
     this.#client = client;
     this.#timeline = timeline;

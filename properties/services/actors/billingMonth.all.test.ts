@@ -8,9 +8,9 @@ import { createJiti } from 'jiti';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as xstate from 'xstate';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import type { Client } from '../../../services/replicated/clientTypes.js';
 import { shardOf } from '../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
-import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
 import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
 import { activity } from '../../../services/replicated/step/activity.js';
 import { instance } from '../../../services/replicated/step/messages/instanceLogic.js';
@@ -107,14 +107,14 @@ class Month {
   readonly reached = new Set<string>();
   isMailDown = false;
   readonly #cluster: HostCluster;
-  readonly #client: MachinesClient;
+  readonly #client: Client;
   readonly #bank: Bank;
   readonly #dice: Dice;
   /** The state that each instance must reach, by its address. */
   readonly #expected = new Map<string, string>();
   #count = 0;
 
-  constructor(cluster: HostCluster, client: MachinesClient, bank: Bank, dice: Dice) {
+  constructor(cluster: HostCluster, client: Client, bank: Bank, dice: Dice) {
     this.#cluster = cluster;
     this.#client = client;
     this.#bank = bank;

@@ -11,12 +11,12 @@ import {
 } from '../../../properties/evidence/searches/nodeHosts/nodeGroupProcess.js';
 import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { VirtualNode } from '../../../testSupport/virtualNode/nodeVirtualNode.js';
+import type { Client } from '../../replicated/clientTypes.js';
 import { acquire, tryAcquire } from '../../replicated/recipes/acquire.js';
 import { queue } from '../../replicated/recipes/queue.js';
 import { queueOf } from '../../replicated/recipes/queueClient.js';
 import { lock } from '../../replicated/recipes/semaphore.js';
 import { replicate } from '../../replicated/replicate.js';
-import type { MachinesClient } from '../../replicated/server/client/machinesClient.js';
 import { openClient } from '../../replicated/server/client/nodeOpenClient.js';
 import { startWorker } from '../../replicated/server/client/nodeWorker.js';
 import { activity } from '../../replicated/step/activity.js';
@@ -62,7 +62,7 @@ async function reach(logic: any, holds: (snapshot: any) => boolean): Promise<voi
 }
 
 const counting =
-  (name: string, reads: boolean): User<MachinesClient> =>
+  (name: string, reads: boolean): User<Client> =>
   async (client, idle) => {
     const logicOf = (key: string) => machines.actor(client, 'counter', `${name} ${key}`);
     const count = () => each(async (key) => (await logicOf(key).execute(add)).snapshot.context.n);
@@ -71,7 +71,7 @@ const counting =
     expect(await Promise.all([count(), count()])).toEqual([all(2), all(3)]);
   };
 
-const actorUsers: Record<string, User<MachinesClient>> = {
+const actorUsers: Record<string, User<Client>> = {
   'an idle client': counting('idle', false),
   'a client that reads': counting('reading', true),
   async 'messages between instances'(client, idle) {
@@ -220,7 +220,7 @@ async function play<C>(
 
 describe.each([1, 2])('after an idle hour with %i groups', (groupCount) => {
   it('the users of replicated actors go on', async () => {
-    const use = async ({ address }: GroupProcess, run: (it: MachinesClient) => Promise<void>) => {
+    const use = async ({ address }: GroupProcess, run: (it: Client) => Promise<void>) => {
       const client = await openClient(address, {});
       try {
         await run(client);

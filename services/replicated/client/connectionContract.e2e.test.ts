@@ -10,11 +10,11 @@ import type { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { slow } from '../../../testSupport/sampling.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import type { Client } from '../clientTypes.js';
 import { queue } from '../recipes/queue.js';
 import { queueOf } from '../recipes/queueClient.js';
 import type { Replicated } from '../replicate.js';
 import { replicate } from '../replicate.js';
-import type { MachinesClient } from '../server/client/machinesClient.js';
 import { patient } from '../server/testSupport/localServer.fixture.js';
 import { type ActivityCall, activity } from '../step/activity.js';
 import { reply } from '../step/messages/reply.js';
@@ -307,12 +307,12 @@ async function copiesListsAndRepairs({ connection, boxOf }: Subject): Promise<vo
     prefix: 'a',
     state: { open: 'idle' },
   });
-  const readers: Pick<MachinesClient, 'list' | 'count'>[] = [
+  const readers: Pick<Client, 'list' | 'count'>[] = [
     {
       list: (it) => machines.list(connection, it as never) as never,
       count: (it) => machines.count(connection, it as never),
     },
-    ...('list' in connection ? [connection as MachinesClient] : []),
+    ...('list' in connection ? [connection as Client] : []),
   ];
   for (const { list, count } of [...readers, ...readers]) {
     const [page, counts] = await Promise.all([
@@ -453,7 +453,10 @@ it('a web call that has waited for a paused instance times out with that reason'
 });
 
 it('every client has the types of the events and the context', () => {
-  const logicsOf = (native: MachinesClient<{ box: typeof box }>, web: WebClient<typeof machines>) =>
+  const logicsOf = (
+    native: Client<Replicated<{ box: typeof box }>>,
+    web: WebClient<typeof machines>,
+  ) =>
     [machines.actor(native, 'box', 'k'), native.actor('box', 'k'), web.actor('box', 'k')] as const;
   type Execute = ReturnType<typeof logicsOf>[number]['execute'];
   type Items = NonNullable<Awaited<ReturnType<Execute>>['snapshot']>['context']['items'];

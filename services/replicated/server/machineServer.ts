@@ -3,7 +3,7 @@ import type { Status } from '../../../actors/observing/status.js';
 import type { ListenerTlsOptions } from '../../../actors/transport/tcp/nodeTlsFiles.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import type { HostOptions } from '../../platform/host/serverOptions.js';
-import type { ActorConnection } from '../client/followChanges.js';
+import type { Client, HasMachines } from '../clientTypes.js';
 
 /** The options of {@link serveMachines}. */
 export interface ServeMachinesOptions extends HostOptions {
@@ -36,10 +36,10 @@ export interface ServeMachinesOptions extends HostOptions {
 }
 
 /**
- * A running server. It is a connection to the instances of all groups, and can be passed to
+ * A running server. It is a client of the instances of all groups, and can be passed to
  * `createMonitoringHandler` and `logEvents`.
  */
-export interface MachineServer extends ActorConnection, AsyncDisposable {
+export interface MachineServer<R extends HasMachines = any> extends Client<R> {
   /** The status of the server in its first group. */
   status(): Status;
   /**

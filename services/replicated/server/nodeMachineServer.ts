@@ -60,13 +60,14 @@ export async function startMachineServer(
   });
   const stopLogging = startLogging(process);
   await promisify((done: (error: Error | undefined) => void) => process.start(done))();
-  return serverOf(process, stopLogging);
+  const server = serverOf(process, stopLogging);
+  return Object.assign(server, machines.clientMethods(server));
 }
 
-function serverOf(
-  process: MachineProcess,
-  stopLogging: () => void,
-): MachineServer & HasMonitoredSource {
+type BareServer = Omit<MachineServer, keyof ReturnType<Replicated<any>['clientMethods']>> &
+  HasMonitoredSource;
+
+function serverOf(process: MachineProcess, stopLogging: () => void): BareServer {
   const { connection } = process;
   let stopping: Promise<void> | undefined;
   let onStopped = (): void => {};
@@ -88,7 +89,7 @@ function serverOf(
   };
   const stop = (): Promise<void> =>
     flushSenders([server], connection.clock)?.then(stopNow) ?? stopNow();
-  const server: MachineServer & HasMonitoredSource = {
+  const server: BareServer = {
     clock: connection.clock,
     execute: (command, callOptions) => connection.execute(command, callOptions),
     query: (query, callOptions) => connection.query(query, callOptions),

@@ -37,15 +37,15 @@ const knownOptions: KnownOptions<ServeMachinesOptions> = {
  *   folder: './carts',
  *   bootstrap: true, // For the first start only.
  * });
- * await machines.actor(server, 'cart', 'ann').start();
- * console.log((await machines.count(server)).total); // 1
+ * await server.actor('cart', 'ann').start();
+ * console.log((await server.count()).total); // 1
  * await server.stop();
  * ```
  */
-export async function serveMachines(
-  machines: Replicated<any>,
+export async function serveMachines<R extends Replicated<any>>(
+  machines: R,
   options: ServeMachinesOptions,
-): Promise<MachineServer> {
+): Promise<MachineServer<R>> {
   assertKnownOptions('serveMachines', options, knownOptions);
   // A program that only imports `raftchart/node` does not pay for loading the process.
   return (await import('./nodeMachineServer.js')).startMachineServer(

@@ -1,14 +1,14 @@
 /** Uses each pattern of the guide through a client, and compares its results with the ledger. */
 import { expect, onTestFinished } from 'vitest';
 import { createActor, toPromise } from 'xstate';
+import type { Client } from '../../../services/replicated/clientTypes.js';
 import { shardOf } from '../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { shardCount } from '../../../services/replicated/model/state/shardMapping.js';
-import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
 import { eventually, hangTimeoutMs } from '../../../testSupport/eventually.js';
 import { type Account, type Ledger, streamLength } from './ledger.fixture.js';
 
 export interface World {
-  readonly client: MachinesClient;
+  readonly client: Client;
   readonly ledger: Ledger;
 }
 

@@ -1,7 +1,7 @@
 /** One run of the search `cluster`: it starts the workloads and faults of a schedule. */
 import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
+import type { Client } from '../../../../services/replicated/clientTypes.js';
 import { interrupterOption, type Replicated } from '../../../../services/replicated/replicate.js';
-import type { MachinesClient } from '../../../../services/replicated/server/client/machinesClient.js';
 import { sitesOf } from '../../../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';
@@ -168,7 +168,7 @@ export class ClusterRun {
   }
 
   #createWorld(
-    client: MachinesClient | undefined,
+    client: Client | undefined,
     healed: Promise<unknown>,
     hasFaults: boolean,
   ): FaultContext {

@@ -10,6 +10,7 @@ import type { GroupConnection } from '../../../../services/platform/host/connect
 import { slotCount } from '../../../../services/platform/redis/protocol/keySlot.js';
 import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import { shardedConnection } from '../../../../services/replicated/client/shardedConnection.js';
+import type { Client } from '../../../../services/replicated/clientTypes.js';
 import type { Instances } from '../../../../services/replicated/instances.js';
 import { attachSearch } from '../../../../services/replicated/leader/searchHooks.js';
 import type { Instance } from '../../../../services/replicated/model/state/instance.js';
@@ -20,10 +21,7 @@ import {
   shardOfAddress,
 } from '../../../../services/replicated/model/state/shardMapping.js';
 import type { Replicated } from '../../../../services/replicated/replicate.js';
-import {
-  type MachinesClient,
-  machinesClient,
-} from '../../../../services/replicated/server/client/machinesClient.js';
+import { machinesClient } from '../../../../services/replicated/server/client/machinesClient.js';
 import { RemoteGroups } from '../../../../services/replicated/server/client/remoteGroups.js';
 import { MachineProcess } from '../../../../services/replicated/server/machineProcess.js';
 import { flushPromises } from '../../../../services/replicated/testSupport/simulatedClients.fixture.js';
@@ -117,7 +115,7 @@ export class HostCluster {
   readonly #moves: { readonly fromMs: number; untilMs: number }[] = [];
   #context!: WorkloadContext;
   #operator!: KvOperator;
-  #reader: MachinesClient | undefined;
+  #reader: Client | undefined;
   #clientCount = 0;
   #skippedMs = 0;
   #stepMs = 0;
@@ -248,7 +246,7 @@ export class HostCluster {
   }
 
   /** Returns the client of `connect`, which lacks the machines' code. */
-  connectWithoutCode(version: number): Promise<MachinesClient> {
+  connectWithoutCode(version: number): Promise<Client> {
     const openPort = (name: string) => this.#portTo(name, () => true);
     const groups = new RemoteGroups({
       group: groupNames[0],

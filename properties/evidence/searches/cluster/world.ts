@@ -3,6 +3,7 @@
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
+import type { Client } from '../../../../services/replicated/clientTypes.js';
 import type { Instances } from '../../../../services/replicated/instances.js';
 import {
   type Definition,
@@ -11,7 +12,6 @@ import {
   replicate,
   unnamedSiblingsOption,
 } from '../../../../services/replicated/replicate.js';
-import type { MachinesClient } from '../../../../services/replicated/server/client/machinesClient.js';
 import {
   type ActivityWorkerOptions,
   startWorker,
@@ -36,7 +36,7 @@ export function nearBurst(dice: Dice, ms: number): number {
 export interface World {
   readonly cluster: HostCluster;
   /** The client of `connect`, which all workloads share. A run of the store has none. */
-  readonly client: MachinesClient;
+  readonly client: Client;
   /** The same client. Its calls outlast the faults, and wait while a fault fills the memory. */
   readonly connection: ActorConnection;
   readonly faults: {

@@ -1,14 +1,14 @@
 /** The commands, queries and watches of `serverSearch.ts`. Each checks its own outcome. */
 
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
-import { type Client, createClient } from '../../../../actors/client/createClient.js';
+import { type CommandClient, createClient } from '../../../../actors/client/createClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Dice } from '../../../../testSupport/runs/dice.js';
 import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';
 import type { LedgerCommand } from './ledger.js';
 
 type Caller = Omit<
-  Client<LedgerCommand, number, number, readonly number[]>,
+  CommandClient<LedgerCommand, number, number, readonly number[]>,
   typeof Symbol.asyncDispose
 >;
 type Ids = readonly number[];

@@ -8,7 +8,7 @@ import { bootstrapServer, createServer } from '../../../../actors/server.js';
 import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
 import { tcpTransport } from '../../../../actors/transport/tcp/nodeTcpTransport.js';
 import { hasMachinesMarker } from '../../../../services/platform/host/nodeDataFolder.js';
-import type { MachinesClient } from '../../../../services/replicated/server/client/machinesClient.js';
+import type { Client } from '../../../../services/replicated/clientTypes.js';
 import { openClient } from '../../../../services/replicated/server/client/nodeOpenClient.js';
 import { startWorker } from '../../../../services/replicated/server/client/nodeWorker.js';
 import type {
@@ -38,7 +38,7 @@ class HostRun {
   readonly #ids: readonly string[];
   readonly #groups: number;
   readonly #servers = new Map<string, MachineServer>();
-  #client!: MachinesClient;
+  #client!: Client;
 
   constructor(node: VirtualNode) {
     this.#node = node;

@@ -3,7 +3,8 @@ import { assign, createMachine } from 'xstate';
 import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';
-import { type ListOptions, replicate } from '../../replicate.js';
+import type { ListOptions } from '../../clientTypes.js';
+import { replicate } from '../../replicate.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 
 const order = createMachine({

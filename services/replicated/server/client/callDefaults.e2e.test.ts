@@ -2,10 +2,10 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
 import { eventually } from '../../../../testSupport/eventually.js';
+import type { Client } from '../../clientTypes.js';
 import type { Replicated } from '../../replicate.js';
 import { replicate } from '../../replicate.js';
 import { localServer, patient, stoppedLater } from '../testSupport/localServer.fixture.js';
-import type { MachinesClient } from './machinesClient.js';
 import { connect } from './nodeConnect.js';
 
 const order = setup({
@@ -22,12 +22,12 @@ const counter = createMachine({
 const machines = replicate({ order, counter }, { finalKeptMs: 0 });
 const input = { cents: 5 };
 
-type Client = MachinesClient<{ order: typeof order; counter: typeof counter }>;
+type TypedClient = Client<Replicated<{ order: typeof order; counter: typeof counter }, never>>;
 
 describe.each([true, false])('a client (has the code: %s)', (hasCode) => {
   async function open() {
     const { address } = await localServer(machines);
-    const client: Client = stoppedLater(await connect<typeof machines>(address, patient));
+    const client: TypedClient = stoppedLater(await connect<typeof machines>(address, patient));
     const actorOf = ((name: 'order', key: string) =>
       hasCode ? machines.actor(client, name, key) : client.actor(name, key)) as Client['actor'];
     return { logic: actorOf('order', 'k'), counting: actorOf('counter', 'k') };
@@ -64,7 +64,7 @@ describe.each([true, false])('a client (has the code: %s)', (hasCode) => {
 });
 
 it('only a call with an id may lack its snapshot, for each kind of logic and their union', () => {
-  async function calls(client: Client, untyped: MachinesClient, id: string | undefined) {
+  async function calls(client: TypedClient, untyped: Client, id: string | undefined) {
     const [strict, chartless] = [machines.actor(client, 'order', 'k'), client.actor('order', 'k')];
     const plain = machines.actor(client, 'counter', 'k');
     const loose =

@@ -1,11 +1,13 @@
 import { expect, expectTypeOf, it, vi } from 'vitest';
 import { type OutputFrom, setup } from 'xstate';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
-import { type MachinesClient, machinesClient } from './machinesClient.js';
+import type { Client } from '../../clientTypes.js';
+import type { Replicated } from '../../replicate.js';
+import { machinesClient } from './machinesClient.js';
 
 it('types the result of toPromise as the output of the machine', () => {
   const job = setup({ types: { output: {} as number } }).createMachine({ output: 1 });
-  const logicOf = (client: MachinesClient<{ job: typeof job }>) => client.actor('job', '7');
+  const logicOf = (client: Client<Replicated<{ job: typeof job }>>) => client.actor('job', '7');
   expectTypeOf<OutputFrom<ReturnType<typeof logicOf>>>().toEqualTypeOf<number>();
 });
 

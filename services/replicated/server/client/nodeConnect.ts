@@ -2,18 +2,8 @@
 
 import { knownConnectionOptions } from '../../../../actors/transport/tcp/nodeTcpClient.js';
 import { assertKnownOptions, type KnownOptions } from '../../../../machines/basics/knownOptions.js';
-import type { MachinesByName } from '../../replicate.js';
-import type { MachinesClient } from './machinesClient.js';
+import type { Client, HasMachines } from '../../clientTypes.js';
 import { type ConnectOptions, openClient } from './nodeOpenClient.js';
-
-interface HasMachines {
-  readonly types?: { readonly machines: MachinesByName; readonly defaulted: PropertyKey };
-}
-
-type ClientFor<Types extends NonNullable<HasMachines['types']>> = MachinesClient<
-  Types['machines'],
-  Types['defaulted'] & keyof Types['machines']
->;
 
 const knownOptions: KnownOptions<ConnectOptions> = {
   ...knownConnectionOptions,
@@ -47,7 +37,7 @@ const knownOptions: KnownOptions<ConnectOptions> = {
 export async function connect<R extends HasMachines = HasMachines>(
   addresses: string | readonly string[],
   options: ConnectOptions = {},
-): Promise<ClientFor<NonNullable<R['types']>>> {
+): Promise<Client<R>> {
   assertKnownOptions('connect', options, knownOptions);
   const [seeds, ownOptions] = [[addresses].flat(), { ...options }];
   return openClient(seeds, ownOptions) as never;

@@ -7,8 +7,9 @@ import {
 } from '../../../../actors/transport/tcp/nodeTcpClient.js';
 import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptions.js';
 import type { GroupConnection } from '../../../platform/host/connections/remoteGroup.js';
+import type { Client } from '../../clientTypes.js';
 import { assertClientVersion } from '../../step/adapting/payloadVersions.js';
-import { type MachinesClient, machinesClient } from './machinesClient.js';
+import { machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';
 
 /** The options of {@link connect}. Those of `tcpClientPort` have the same meaning here. */
@@ -28,7 +29,7 @@ export interface ConnectOptions
 export async function openClient(
   addresses: string | readonly string[],
   options: ConnectOptions,
-): Promise<MachinesClient> {
+): Promise<Client> {
   const { cluster, timeoutMs = 10_000, version, ...portOptions } = options;
   const seeds = seedsOf(addresses);
   assertClientVersion(version);

@@ -4,7 +4,7 @@ import { temporaryFolder } from '../../../../actors/testSupport/nodeBuiltins.fix
 import { freeBasePort } from '../../../../cli/freePorts.js';
 import { hangTimeoutMs } from '../../../../testSupport/eventually.js';
 import type { Replicated } from '../../replicate.js';
-import type { ServeMachinesOptions } from '../machineServer.js';
+import type { MachineServer, ServeMachinesOptions } from '../machineServer.js';
 import { serveMachines } from '../nodeServeMachines.js';
 
 export const patient = { timeoutMs: hangTimeoutMs };
@@ -29,6 +29,8 @@ export async function localServer(
   more: Partial<ServeMachinesOptions> = {},
 ) {
   const options = { ...(await singleMember('shop')), drainMs: 0, ...more };
-  const server = stoppedLater(await serveMachines(machines, { ...options, bootstrap: true }));
+  const server: MachineServer = stoppedLater(
+    await serveMachines(machines, { ...options, bootstrap: true }),
+  );
   return { server, options, address: options.servers!['s1']!, adminPort: options.adminPort! };
 }

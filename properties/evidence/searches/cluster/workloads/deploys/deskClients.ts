@@ -1,12 +1,12 @@
 /** The clients of the desks, with their own record of what they have sent. */
 import type { RaftError } from '../../../../../../actors/raftError.js';
 import type { ActorConnection } from '../../../../../../services/replicated/client/followChanges.js';
+import type { Client } from '../../../../../../services/replicated/clientTypes.js';
 import { shardOf } from '../../../../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { parseState } from '../../../../../../services/replicated/model/packing/packedState.js';
 import type { Instance } from '../../../../../../services/replicated/model/state/instance.js';
 import { shardCount } from '../../../../../../services/replicated/model/state/shardMapping.js';
 import type { Replicated } from '../../../../../../services/replicated/replicate.js';
-import type { MachinesClient } from '../../../../../../services/replicated/server/client/machinesClient.js';
 import type { Dice } from '../../../../../../testSupport/runs/dice.js';
 import { patient, Violated } from '../../../../../../testSupport/runs/programChecks.js';
 import { groupNames, type HostCluster } from '../../hostCluster.js';
@@ -36,7 +36,7 @@ export class DeskClients {
   readonly #dice: Dice;
   readonly #codeOf: (edition: Edition) => Replicated<any>;
   readonly #connection: ActorConnection;
-  readonly #withoutCode = new Map<Edition, MachinesClient>();
+  readonly #withoutCode = new Map<Edition, Client>();
   readonly #calls: Call[] = [];
   readonly #pending: Promise<unknown>[] = [];
 
