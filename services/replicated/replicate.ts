@@ -28,7 +28,7 @@
  * parts of a large one (`evaluation/largeStates.ts`). `model/limits.ts` has the other bounds.
  */
 
-import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
+import type { EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { Surroundings } from '../../actors/applying/stateMachine.js';
 import { warnOnce } from '../../actors/basics/warnings.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
@@ -82,6 +82,7 @@ import {
   storedNameOf,
   type VersionCode,
 } from './step/machineVersions.js';
+import { type ActivityFunctions, ActivityReplacer } from './step/replaceActivities.js';
 import { type Finding, NotReplicable } from './step/validation/notReplicable.js';
 import { unusedSchemasIn } from './step/validation/schemas.js';
 import {
@@ -304,6 +305,11 @@ export interface Replicated<Ms extends MachinesByName, Defaulted extends keyof M
    * reports how many there are.
    */
   upgrade(connection: ActorConnection, options?: CallOptions): Promise<void>;
+  /**
+   * Returns a copy for a test, in which the named activities run other functions. They keep their
+   * options, such as `retry` and `rate`. Throws for a name that no machine has.
+   */
+  withActivities(functions: ActivityFunctions): Replicated<Ms, Defaulted>;
 }
 
 const finalKeptMsDefault = 60 * 60 * 1_000;
@@ -440,7 +446,9 @@ export function replicate(
     );
   };
   const access = new MachineAccess(newest, new Map(known), chartsOf);
-  const names = new Map(known.map(([name, { hosted }]) => [name, { hosted: { name: hosted.name } }]));
+  const names = new Map(
+    known.map(([name, { hosted }]) => [name, { hosted: { name: hosted.name } }]),
+  );
   const catalog = { versionCode: newest, machines: names, chartsOf };
   const actor = (connection: ActorConnection, name: string, key: string) =>
     access.actor(connection, name, key, connection?.isTolerant);
@@ -474,15 +482,29 @@ export function replicate(
     clientMethods: (connection: ActorConnection) => clientMethods(connection, catalog),
     actor,
     upgrade,
+    withActivities: (functions: ActivityFunctions) => withActivities(replicated, functions),
     list: access.list.bind(access),
     count: access.count.bind(access),
     changes: access.changes.bind(access),
     version: newest.version,
     ...sharding,
   };
-  const replicated = Object.assign(create, members) as unknown as Replicated<any>;
+  const replicated: Replicated<any> = Object.assign(create, members) as never;
   const definition: Definition = { machines, options, codeVersions };
   return Object.defineProperty(replicated, definitionKey, { value: definition });
+}
+
+function withActivities(original: Replicated<any>, functions: ActivityFunctions): Replicated<any> {
+  const replacer = new ActivityReplacer(functions);
+  const copyOf = (replicated: Replicated<any>): Replicated<any> => {
+    const { machines, options } = definitionOf(replicated);
+    const copies = Object.entries(machines).map(([name, it]) => [name, replacer.replaceIn(it)]);
+    const before = options.before && { before: copyOf(options.before) };
+    return replicate<any, PropertyKey>(Object.fromEntries(copies), { ...options, ...before });
+  };
+  const copy = copyOf(original);
+  replacer.assertComplete(activitiesByKey(definitionOf(copy).codeVersions).values());
+  return copy;
 }
 
 function createVersionCode(
