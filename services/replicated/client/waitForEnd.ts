@@ -17,7 +17,42 @@ interface EndWait {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Reads the instance linearizably. */
-  read(): Promise<InstanceView | undefined>;
+  readonly read: () => Promise<InstanceView | undefined>;
+}
+
+/**
+ * How many waits of one connection read at a time. A client refuses requests beyond 4,096, so
+ * without this bound the waits would have to poll, and would leave no room for other calls.
+ */
+const readsAtOnce = 1_024;
+
+/** Runs reads in order of arrival, up to {@link readsAtOnce} at a time. */
+class ReadQueue {
+  readonly #waiting = new Set<() => void>();
+  #runningCount = 0;
+
+  async run<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#runningCount < readsAtOnce) this.#runningCount++;
+    else await new Promise<void>((resolve) => void this.#waiting.add(resolve));
+    try {
+      return await read();
+    } finally {
+      // The next read takes over this one's place.
+      const [next] = this.#waiting;
+      if (next === undefined) this.#runningCount--;
+      else {
+        this.#waiting.delete(next);
+        next();
+      }
+    }
+  }
+}
+
+const readQueues = new WeakMap<ActorConnection, ReadQueue>();
+
+function readQueueOf(connection: ActorConnection): ReadQueue {
+  if (!readQueues.has(connection)) readQueues.set(connection, new ReadQueue());
+  return readQueues.get(connection)!;
 }
 
 /** Resolves with the final or failed instance, or with undefined if it does not exist. */
@@ -29,7 +64,7 @@ export async function waitForEnd(
   for (let after = startRevision, retryCount = 0; ; after = undefined) {
     try {
       if (after === undefined) {
-        const view = await wait.read();
+        const view = await readQueueOf(wait.connection).run(wait.read);
         if (isEnd(view?.snapshot)) return view;
         after = view!.version;
       }
