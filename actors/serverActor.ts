@@ -662,7 +662,7 @@ export class ServerActor {
   }
 
   /** Suspends elections and heartbeats until the returned function is called. For test clusters. */
-  suspendTimers(): () => void {
+  suspendTimers(): (sendsHeartbeat?: boolean) => void {
     return this.#time.timers.suspend();
   }
 

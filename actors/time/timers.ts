@@ -81,6 +81,7 @@ export class Timers {
    * loop runs timers only after all pending I/O.
    */
   checkOverdue(nowMs: number): boolean {
+    if (this.#isSuspended) return false;
     const { deadlineMs, periodMs } = this.#timers.heartbeat;
     if (nowMs <= Math.max(deadlineMs + periodMs / 2, this.#lastOverdueMs + periodMs)) return false;
     this.#lastOverdueMs = nowMs;
@@ -88,20 +89,20 @@ export class Timers {
     return true;
   }
 
-  /** Suspends both timers. The returned function restarts them and triggers a heartbeat. */
-  suspend(): () => void {
+  /** Suspends both timers. The returned function restarts them, by default with a heartbeat. */
+  suspend(): (sendsHeartbeat?: boolean) => void {
     this.#isSuspended = true;
     for (const name of timerNames) {
       this.#timers[name].cancel();
       this.#timers[name].wakeMs = Number.POSITIVE_INFINITY;
     }
-    return () => {
+    return (sendsHeartbeat = true) => {
       this.#isSuspended = false;
       for (const name of timerNames) {
         const { deadlineMs, periodMs } = this.#timers[name];
         if (deadlineMs === Number.POSITIVE_INFINITY) continue;
         this.set({ type: 'setTimer', timer: name, minMs: periodMs, maxMs: periodMs });
-        if (name === 'heartbeat') this.#listener.onHeartbeatOverdue();
+        if (name === 'heartbeat' && sendsHeartbeat) this.#listener.onHeartbeatOverdue();
       }
       for (const run of this.#resumeListeners.splice(0)) run();
     };

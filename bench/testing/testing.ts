@@ -9,6 +9,7 @@ import { type Print, tableLines } from '../table.js';
 import { type Chart, charts, machineOf } from './charts.js';
 import { commandSuite, fails, graphSuite, programOf, raftchartTests } from './generators.js';
 import { differs, mutantsOf, type View } from './mutate.js';
+import { measureVirtualDay } from './virtualDay.js';
 
 const foundShareMin = 0.95;
 const seeds = [1, 2, 3];
@@ -52,6 +53,7 @@ async function measure(chart: Chart, view: View): Promise<Counts> {
 }
 
 export async function run(print: Print): Promise<boolean> {
+  await measureVirtualDay(print);
   let isMet = true;
   const header = [
     'chart',

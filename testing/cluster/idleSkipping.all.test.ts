@@ -1,5 +1,5 @@
 /** Tests that long deadlines pass quickly in a test cluster, and that nothing else changes. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createActor, createMachine } from 'xstate';
 import { replicate } from '../../services/replicated/replicate.js';
 import { now } from '../../services/replicated/sandbox/stepContext.js';
@@ -82,5 +82,65 @@ describe('thirty days in a test cluster', () => {
     await cluster.eventually(() => cluster.clock.monotonicMs() > dayMs, 30 * dayMs);
     expect(cluster.clock.monotonicMs()).toBeLessThan(1.02 * dayMs);
     await cluster.stop();
+  });
+});
+
+describe('a timer each minute', () => {
+  const minuteMs = 60_000;
+  const ticker = createMachine({
+    context: { ticks: 0 },
+    initial: 'waiting',
+    states: {
+      waiting: {
+        after: {
+          [minuteMs]: {
+            target: 'waiting',
+            reenter: true,
+            actions: assign({ ticks: ({ context }) => context.ticks + 1 }),
+          },
+        },
+      },
+    },
+  });
+
+  async function startTicker(seed = 1) {
+    const cluster = createTestCluster({ seed, stateMachine: replicate({ ticker }) });
+    onTestFinished(() => cluster.stop());
+    const logic = cluster.actor('ticker', 'a');
+    await cluster.settled(logic.start());
+    return { cluster, ticks: async () => (await cluster.settled(logic.read())).context.ticks };
+  }
+
+  it('costs the RPCs of its entries, and not those of the heartbeats after them', async () => {
+    const { cluster, ticks } = await startTicker();
+    const types: string[] = [];
+    cluster.rpcs$.subscribe(({ type }) => types.push(type));
+    await cluster.advance(60.5 * minuteMs);
+    expect(types).not.toContain('PreVoteRequest');
+    // Two seconds of heartbeats are 320 emissions.
+    expect(types.length / 60).toBeLessThan(60);
+    expect(await ticks()).toBe(60);
+  });
+
+  type Cluster = Awaited<ReturnType<typeof startTicker>>['cluster'];
+  const faults: Readonly<Record<string, (cluster: Cluster, leader: string) => void>> = {
+    crash: (cluster, leader) => cluster.crash(leader),
+    pause: (cluster, leader) => cluster.pause(leader),
+    partition: (cluster, leader) =>
+      cluster.partition(['s1', 's2', 's3'].filter((id) => id !== leader)),
+  };
+
+  it.each(Object.entries(faults))('skips no election after a %s', async (_, inject) => {
+    // The fault comes before a tick, during it, or when all servers are current again.
+    for (const offsetMs of [-100, -5, 0, 5, 100, 30_000]) {
+      const { cluster, ticks } = await startTicker(Math.abs(offsetMs));
+      const leader = cluster.leader()!;
+      let successor: string | undefined;
+      cluster.clock.schedule(2 * minuteMs + offsetMs, () => inject(cluster, leader));
+      cluster.clock.schedule(2 * minuteMs + offsetMs + 1_900, () => (successor = cluster.leader()));
+      await cluster.advance(5.5 * minuteMs);
+      expect([leader, undefined]).not.toContain(successor);
+      expect(await ticks()).toBe(5);
+    }
   });
 });

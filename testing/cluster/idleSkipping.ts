@@ -2,9 +2,14 @@
  * Lets long stretches of virtual time pass quickly. An idle cluster only exchanges heartbeats, so
  * its election and heartbeat timers are suspended until something else happens. All other timers,
  * such as those of the state machine and the test, fire at their exact times.
+ *
+ * A cluster is idle once nothing has changed for several election timeouts. It is also idle as soon
+ * as all running servers have applied their leader's whole log, if for that long there has been no
+ * disturbance: no fault, no request and no change of leadership. Any election that a disturbance
+ * causes has then taken place, and heartbeats prevent every other one.
  */
 import type { Cancel, Clock } from '../../actors/time/clock.js';
-import type { SimulatedServer } from '../../sim/simulatedServer.js';
+import { leaderOf, type SimulatedServer } from '../../sim/simulatedServer.js';
 
 /** A cluster counts as idle after this many ms without a change: several election timeouts. */
 const idleAfterMs = 2_000;
@@ -20,36 +25,44 @@ export class IdleSkipping {
   readonly #servers: readonly SimulatedServer[];
   readonly #clock: Clock;
   /** The functions that resume the suspended timers; undefined while timers run normally. */
-  #resumeCallbacks: (() => void)[] | undefined;
-  #stateSummary = '';
+  #resumeCallbacks: ((sendsHeartbeat: boolean) => void)[] | undefined;
+  #summaries: readonly Summary[] = [];
   #lastChangeMs = 0;
+  #lastDisturbanceMs = 0;
 
   constructor(servers: readonly SimulatedServer[], clock: Clock) {
     this.#servers = servers;
     this.#clock = clock;
   }
 
-  /** Suspends or resumes the timers. Returns the latest time to which the clock may jump. */
-  update(untilMs: number): number {
+  /** Suspends or resumes the timers. Call it after each event. */
+  update(untilMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    if (this.#resumeCallbacks === undefined && untilMs - nowMs <= remainingMinMs) return untilMs;
-    const stateSummary = this.#servers.map(stateSummaryOf).join();
-    if (stateSummary !== this.#stateSummary) this.wake();
-    this.#stateSummary = stateSummary;
-    const idleMs = nowMs - this.#lastChangeMs;
-    if (idleMs < idleAfterMs) return untilMs;
-    this.#resumeCallbacks ??= this.#servers.flatMap(({ actor, isPaused }) =>
+    if (this.#resumeCallbacks === undefined && untilMs - nowMs <= remainingMinMs) return;
+    const [before, summaries] = [this.#summaries, this.#servers.map(summaryOf)];
+    const hasChanged = (fields: readonly (keyof Summary)[]): boolean =>
+      summaries.some((summary, i) => fields.some((field) => summary[field] !== before[i]?.[field]));
+    this.#summaries = summaries;
+    if (hasChanged(leadershipFields)) this.wake();
+    // The leader's new entries serve as its heartbeat.
+    else if (hasChanged(logFields)) this.#resume(false);
+    if (this.#resumeCallbacks !== undefined || !this.#isIdle(nowMs)) return;
+    this.#resumeCallbacks = this.#servers.flatMap(({ actor, isPaused }) =>
       actor === undefined || isPaused ? [] : actor.suspendTimers(),
     );
-    return Math.min(untilMs, nowMs + idleMs * jumpFractionMax);
   }
 
-  /** Resumes the timers, and starts measuring the idle time again. */
+  /** The latest time to which the clock may jump, if the test may be waiting for a time. */
+  get jumpLimitMs(): number {
+    if (this.#resumeCallbacks === undefined) return Number.POSITIVE_INFINITY;
+    const nowMs = this.#clock.monotonicMs();
+    return nowMs + Math.max(idleAfterMs, nowMs - this.#lastChangeMs) * jumpFractionMax;
+  }
+
+  /** Reports a disturbance, and resumes the timers. */
   wake(): void {
-    const callbacks = this.#resumeCallbacks ?? [];
-    this.#resumeCallbacks = undefined;
-    this.#lastChangeMs = this.#clock.monotonicMs();
-    for (const resume of callbacks) resume();
+    this.#lastDisturbanceMs = this.#clock.monotonicMs();
+    this.#resume(true);
   }
 
   /** Like `Clock.schedule`, but while timers are suspended, `run` waits until they resume. */
@@ -66,13 +79,49 @@ export class IdleSkipping {
       cancel();
     };
   }
+
+  #resume(sendsHeartbeat: boolean): void {
+    const callbacks = this.#resumeCallbacks ?? [];
+    this.#resumeCallbacks = undefined;
+    this.#lastChangeMs = this.#clock.monotonicMs();
+    for (const resume of callbacks) resume(sendsHeartbeat);
+  }
+
+  #isIdle(nowMs: number): boolean {
+    if (nowMs - this.#lastChangeMs >= idleAfterMs) return true;
+    return nowMs - this.#lastDisturbanceMs >= idleAfterMs && areCurrent(this.#servers);
+  }
+}
+
+/** Whether there is a leader whom all running servers follow, and whose log they have applied. */
+function areCurrent(servers: readonly SimulatedServer[]): boolean {
+  const running = servers.filter(({ actor, isPaused }) => actor?.isStopped === false && !isPaused);
+  const leader = leaderOf(running)?.actor?.snapshot?.context;
+  if (leader === undefined) return false;
+  return running.every(({ actor }) => {
+    const context = actor!.snapshot?.context;
+    const isFollowing =
+      context?.currentTerm === leader.currentTerm && context.leaderId === leader.leaderId;
+    return isFollowing && actor!.lastApplied === leader.log.lastIndex;
+  });
 }
 
 /** Summarizes the part of a server's state that heartbeats alone do not change. */
-function stateSummaryOf({ actor, isPaused }: SimulatedServer): string {
+function summaryOf({ actor, isPaused }: SimulatedServer) {
   const context = actor?.snapshot?.context;
-  if (actor === undefined || context === undefined) return 'down';
-  const { currentTerm, leaderId, log, commitIndex, installation } = context;
-  const indexes = `${log.lastIndex} ${commitIndex} ${actor.lastApplied} ${installation?.offset}`;
-  return `${currentTerm} ${leaderId} ${indexes} ${isPaused} ${actor.isStopped}`;
+  return {
+    term: context?.currentTerm,
+    leaderId: context?.leaderId,
+    isPaused,
+    isStopped: actor?.isStopped,
+    lastIndex: context?.log.lastIndex,
+    commitIndex: context?.commitIndex,
+    lastApplied: actor?.lastApplied,
+    installedOffset: context?.installation?.offset,
+  };
 }
+
+type Summary = ReturnType<typeof summaryOf>;
+
+const leadershipFields = ['term', 'leaderId', 'isPaused', 'isStopped'] as const;
+const logFields = ['lastIndex', 'commitIndex', 'lastApplied', 'installedOffset'] as const;

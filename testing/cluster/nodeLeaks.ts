@@ -13,6 +13,8 @@ export interface LeakDetector {
   pending(): readonly string[];
   /** Whether some open resource, other than a timeout, may finish within a few event-loop ticks. */
   readonly isDueSoon: boolean;
+  /** Calls `open` without tracking what it opens, which saves the cost of a stack trace. */
+  ignore<T>(open: () => T): T;
   stop(): void;
 }
 
@@ -28,6 +30,9 @@ const resourceNames: Readonly<Record<string, string>> = {
   GETADDRINFOREQWRAP: 'a DNS lookup',
   PROCESSWRAP: 'a child process',
 };
+
+/** Expired timers are dropped when time advances, or by a hook once there are this many. */
+const unprunedMax = 1_000;
 
 /** Matches stack frames of test runners, whose own resources are ignored. */
 const testRunnerFrame = /[\\/]node_modules[\\/](@?vitest|vite|@?jest|tinypool|birpc|mocha)\b/u;
@@ -64,9 +69,13 @@ class NodeLeakDetector implements LeakDetector {
   /** The async resources that belong to this test: the current one and its descendants. */
   readonly #testResources = new WeakSet<object>();
   readonly #hook: AsyncHook;
+  /** This hook slows down every promise, so it stays off while only a few timers are tracked. */
+  readonly #destroyHook: AsyncHook;
+  #isIgnoring = false;
 
   constructor({ createHook, executionAsyncResource }: Hooks) {
     this.#testResources.add(executionAsyncResource());
+    this.#destroyHook = createHook({ destroy: (id) => this.#resourcesById.delete(id) });
     this.#hook = createHook({
       init: (id, type, _trigger, resource) => {
         if (!Object.hasOwn(resourceNames, type)) return;
@@ -75,9 +84,11 @@ class NodeLeakDetector implements LeakDetector {
         // re-arms itself.
         if (isTimer(parentResource) && !this.#testResources.has(parentResource)) return;
         this.#testResources.add(resource);
+        if (this.#isIgnoring) return;
+        if (!isTimer(resource) || this.#resourcesById.size > unprunedMax)
+          this.#destroyHook.enable();
         this.#resourcesById.set(id, { type, resource, origin: new Error('opened') });
       },
-      destroy: (id) => this.#resourcesById.delete(id),
     }).enable();
   }
 
@@ -92,14 +103,24 @@ class NodeLeakDetector implements LeakDetector {
     return this.#openResources().some(({ type }) => type !== 'Timeout');
   }
 
+  ignore<T>(open: () => T): T {
+    this.#isIgnoring = true;
+    try {
+      return open();
+    } finally {
+      this.#isIgnoring = false;
+    }
+  }
+
   stop(): void {
     this.#hook.disable();
+    this.#destroyHook.disable();
     this.#resourcesById.clear();
   }
 
   #openResources(): readonly OpenResource[] {
     for (const [id, openResource] of this.#resourcesById) {
-      // Check the timer's own flag, because Node calls the `destroy` hook a few ticks late.
+      // A timer has a flag of its own, so it needs no `destroy` hook.
       if (openResource.resource._destroyed === true) this.#resourcesById.delete(id);
       else if (openResource.location === undefined) {
         openResource.location = locationIn(openResource.origin.stack ?? '', openResource.type);

@@ -35,7 +35,7 @@ export class VirtualTimeDriver {
    * Runs the simulation for `ms`, or until `isDone` returns true. Resolves with true in the latter
    * case. Rejects if an invariant is violated, or if a real timer or socket is pending.
    */
-  async advance(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
+  async advance(ms: number, isDone?: () => boolean): Promise<boolean> {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) {
       throw new RangeError(`cannot advance time by ${ms} ms: expected a finite number >= 0`);
     }
@@ -67,13 +67,15 @@ export class VirtualTimeDriver {
     if (violation !== undefined) throw new LawBrokenInTest(violation);
   }
 
-  async #runUntil(untilMs: number, isDone: () => boolean): Promise<boolean> {
+  async #runUntil(untilMs: number, isDone: (() => boolean) | undefined): Promise<boolean> {
     const { clock } = this.#simulation.surroundings;
+    // Only a condition can tell how far the clock jumps at a time.
+    const jumps = isDone && this.#idleSkipping;
     await this.#drainPromises();
-    while (!isDone()) {
-      const limitMs = this.#idleSkipping?.update(untilMs) ?? untilMs;
-      const nextMs = clock.nextMs;
-      if (nextMs === undefined || nextMs > limitMs) {
+    this.#idleSkipping?.update(untilMs);
+    while (isDone?.() !== true) {
+      const limitMs = Math.min(untilMs, jumps?.jumpLimitMs ?? untilMs);
+      if (!clock.hasEventBy(limitMs)) {
         this.#simulation.runUntil(limitMs);
         if (limitMs === untilMs) return false;
         continue;
@@ -83,17 +85,22 @@ export class VirtualTimeDriver {
       if (this.#simulation.isBroken) this.check();
       await this.#drainPromises();
       if (this.#isStopped) throw new Error('the test cluster was stopped while time was advancing');
+      this.#idleSkipping?.update(untilMs);
     }
     return true;
   }
 
   /** Lets pending promise callbacks run. Throws if a real timer or socket is pending. */
   async #drainPromises(): Promise<void> {
-    await nextEventLoopTick();
+    await this.#nextTick();
     for (let ticks = 0; this.#leakDetector?.isDueSoon === true && ticks < ticksMax; ticks++)
-      await nextEventLoopTick();
+      await this.#nextTick();
     const pending = this.#leakDetector?.pending() ?? [];
     if (pending.length > 0) throw new RealTimePending(pending);
+  }
+
+  #nextTick(): Promise<void> {
+    return this.#leakDetector?.ignore(nextEventLoopTick) ?? nextEventLoopTick();
   }
 }
 
