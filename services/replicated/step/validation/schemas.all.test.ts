@@ -5,6 +5,7 @@ import { type Replicated, replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 import { createEndpoint } from '../../web/webHandler.js';
+import { ask } from '../messages/ask.js';
 import { instance } from '../messages/instanceLogic.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 
@@ -34,7 +35,11 @@ function machinesOf(schemas: unknown = { input, events: { pay } }, isBroken = fa
     context: { error: null },
     invoke: { src: instance('m'), input: { cents: 'many' }, onError },
   } as never);
-  return replicate({ m, sender, parent }) as Replicated<any>;
+  const asker = createMachine({
+    context: { error: null },
+    invoke: { src: ask('m', 'k', { type: 'pay', card: 7 }), onError },
+  } as never);
+  return replicate({ m, sender, parent, asker }) as Replicated<any>;
 }
 
 async function start(machines = machinesOf()) {
@@ -163,6 +168,13 @@ describe('a message', () => {
     deploy(machinesOf({ events: { pay: z.object({ card: z.coerce.string() }) } }));
     await repair('redeliver');
     expect([cards(), deadLetters()]).toEqual([['#x', '1'], []]);
+  });
+
+  it('that is an invalid ask reaches onError with that reason', async () => {
+    const { group, actorOf } = await start();
+    await actorOf('asker').start();
+    group.clock.advance(1_000);
+    expect((await actorOf('asker').read()).context.error).toMatchObject({ reason: 'invalid' });
   });
 
   it('in an inbox has been checked on its arrival, and is not checked again', async () => {
