@@ -14,6 +14,7 @@ import type { Link } from './observing/linkOperators.js';
 import type { LogStore } from './store/logStore.js';
 import type { Clock } from './time/clock.js';
 import type { Transport } from './transport/transport.js';
+import type { DeferredBytes } from './wire/rawJson.js';
 
 export interface ServerActorOptions {
   readonly id: ServerId;
@@ -22,7 +23,7 @@ export interface ServerActorOptions {
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly stateMachine: BytesStateMachine;
   /** Encodes a result of the state machine. By default, results must already be bytes. */
-  readonly encodeValue?: ((value: unknown) => Uint8Array) | undefined;
+  readonly encodeValue?: ((value: unknown) => DeferredBytes | Uint8Array) | undefined;
   readonly transport: Transport;
   /** An RxJS operator between the server and its transport, for each receiver. */
   readonly link?: Link | undefined;

@@ -20,11 +20,12 @@ import type { EntryOutcome } from '../outcome.js';
 import { errorMessageOf } from '../raftError.js';
 import { featureLevelOfKind } from '../replayedCapabilities.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
+import { DeferredBytes } from '../wire/rawJson.js';
 import { decoder, encoder } from '../wire/utf8.js';
 import type { ApplyProgress } from './applyProgress.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { EntryGate } from './logAhead.js';
-import { type SessionLimits, SessionTable } from './sessions.js';
+import { DeferredAnswer, type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
 import type { SnapshotContent, SnapshotHead } from './snapshotContent.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
@@ -43,7 +44,7 @@ export interface AppliedSize {
 
 export interface ApplierOptions {
   readonly stateMachine: BytesStateMachine;
-  readonly encodeValue: (value: unknown) => Uint8Array;
+  readonly encodeValue: (value: unknown) => DeferredBytes | Uint8Array;
   readonly onApplied: (entry: Entry, outcome: EntryOutcome) => void;
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** Maximum number of entries applied in one event-loop tick. */
@@ -291,8 +292,7 @@ export class Applier {
 
   #applyAndCache(entry: Entry): EntryOutcome {
     const outcome = this.#encodeOutcome(this.#applyCommand(entry));
-    const { threw, bytes } = outcome.answer;
-    this.#sessions.cacheResult(entry, { threw, bytes });
+    this.#sessions.cacheResult(entry, outcome.answer);
     return outcome;
   }
 
@@ -303,6 +303,8 @@ export class Applier {
     if (outcome.type === 'done') {
       try {
         const bytes = this.#options.encodeValue(value);
+        if (bytes instanceof DeferredBytes)
+          return { type: 'answered', answer: new DeferredAnswer(index, bytes) };
         return { type: 'answered', answer: { index, threw: false, bytes } };
       } catch (encodingError) {
         error = encodingError;

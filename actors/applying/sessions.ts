@@ -21,6 +21,7 @@
 import { invariant } from '../../machines/basics/invariant.js';
 import type { Entry } from '../../machines/state/entry.js';
 import { ShortLivedMap } from '../basics/shortLivedMap.js';
+import type { DeferredBytes } from '../wire/rawJson.js';
 
 export interface SessionLimits {
   /** Maximum number of open sessions. Default 4,096. */
@@ -53,6 +54,22 @@ export interface CachedResult {
   readonly threw: boolean;
   /** The encoded result, in a buffer that nothing else shares. */
   readonly bytes: Uint8Array;
+}
+
+/** A result that is encoded each time it is read. It counts as much as its bytes. */
+export class DeferredAnswer implements CachedResult {
+  readonly index: number;
+  readonly threw: boolean = false;
+  readonly source: DeferredBytes;
+
+  constructor(index: number, source: DeferredBytes) {
+    this.index = index;
+    this.source = source;
+  }
+
+  get bytes(): Uint8Array {
+    return this.source.read();
+  }
 }
 
 export interface SessionSnapshot {
@@ -189,7 +206,10 @@ export class SessionTable {
     const isFresh = session !== undefined && !session.answers.has(sequence);
     invariant(isFresh, 'Exactly Once', `session ${sessionId}, sequence ${sequence}`);
     // Copy with the constructor, because `slice` on a Node Buffer returns a view.
-    const cachedResult = { index, threw: result.threw, bytes: new Uint8Array(result.bytes) };
+    const cachedResult =
+      result instanceof DeferredAnswer
+        ? result
+        : { index, threw: result.threw, bytes: new Uint8Array(result.bytes) };
     session.answers.set(sequence, cachedResult);
     session.bytes += sizeOfResult(cachedResult);
     this.#resultBytes += sizeOfResult(cachedResult);
@@ -205,7 +225,7 @@ export class SessionTable {
       for (const [sequence, result] of session.answers.all) {
         if (result.index > index) continue;
         answers.set(sequence, erasedResult);
-        erasedBytes += result.bytes.length;
+        erasedBytes += sizeOfResult(result) - resultOverheadBytes;
       }
       this.#sessions.set(session.id, { ...session, answers, bytes: session.bytes - erasedBytes });
       this.#resultBytes -= erasedBytes;
@@ -273,5 +293,6 @@ export class SessionTable {
 }
 
 function sizeOfResult(result: CachedResult): number {
-  return result.bytes.length + resultOverheadBytes;
+  const { length } = result instanceof DeferredAnswer ? result.source : result.bytes;
+  return length + resultOverheadBytes;
 }

@@ -25,7 +25,20 @@ export const strictDecoder: typeof decoder = new classes.TextDecoder('utf-8', st
 
 let scratch = new Uint8Array(0);
 
-/** Returns a text's UTF-8 without allocating a buffer. The result is valid until the next call. */
+/** Returns bytes of any content without allocating a buffer. They are valid until the next call. */
+export function transientBytes(length: number): Uint8Array {
+  if (scratch.length < length) scratch = new Uint8Array(2 * length);
+  return scratch.subarray(0, length);
+}
+
+const loneSurrogate = /\p{Surrogate}/u;
+
+/** Whether a text has no lone surrogate, so that UTF-8 preserves it. */
+export function isWellFormed(text: string): boolean {
+  return (text as { isWellFormed?(): boolean }).isWellFormed?.() ?? !loneSurrogate.test(text);
+}
+
+/** Returns a text's UTF-8, in the buffer of {@link transientBytes}. */
 export function transientUtf8Of(text: string): Uint8Array {
   if (scratch.length < 3 * text.length) scratch = new Uint8Array(4 * text.length);
   return scratch.subarray(0, encoder.encodeInto(text, scratch).written);

@@ -6,6 +6,7 @@
 
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import type { DeferredBytes } from '../../../actors/wire/rawJson.js';
 import type { ProposedEntry, ServerId } from '../../../machines/state/entry.js';
 import type { BackupHeader } from '../operations/backup/backupFormat.js';
 import type { CommandPort, GroupLogs, RunningScript } from '../redis/commandPort.js';
@@ -32,6 +33,8 @@ export interface GroupService {
   readonly needsSession?: (command: Uint8Array) => boolean;
   /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
+  /** Like `encodeValue`, for a result that the session table keeps. Default: `encodeValue`. */
+  readonly encodeCachedValue?: (value: unknown) => DeferredBytes | Uint8Array;
   createStore(host: GroupStoreHost): GroupStore;
 }
 

@@ -43,6 +43,7 @@ import {
   type StoreCounters,
 } from '../model/state/instanceStore.js';
 import { isNumberedMessage, isWatermark } from '../model/state/outbox.js';
+import { PatchedText, patchedOf } from '../model/state/patchedText.js';
 import { isRateRecord } from '../model/state/rateLedger.js';
 import { type PackedCharts, StoredCharts } from '../model/state/storedCharts.js';
 import { utf8Of } from '../model/state/textSegments.js';
@@ -68,7 +69,7 @@ function* snapshotChunks(view: FrozenInstanceStore): Generator<Uint8Array> {
   yield chunk.take();
 }
 
-/** Collects lines. It copies the UTF-8 of idle states, and encodes the texts between them. */
+/** Collects lines. It copies the UTF-8 of idle and patched states, and encodes the other texts. */
 class ChunkBuilder {
   #bytes = new Uint8Array(0);
   #byteLength = 0;
@@ -83,12 +84,13 @@ class ChunkBuilder {
   }
 
   addInstance(instance: Instance): void {
-    const state = instance instanceof IdleInstance ? utf8Of(instance.stored) : undefined;
+    const state = instance instanceof IdleInstance ? utf8Of(instance.stored) : patchedOf(instance);
     if (state === undefined) return this.addText(`${instanceLine(instance)}\n`);
     this.addText(`${linePrefix(instance)}\t`);
-    this.#encodeText(state.length);
-    this.#bytes.set(state, this.#byteLength);
-    this.#byteLength += state.length;
+    this.#encodeText(state.byteLength);
+    if (state instanceof PatchedText) state.writeUtf8(this.#bytes, this.#byteLength);
+    else this.#bytes.set(state, this.#byteLength);
+    this.#byteLength += state.byteLength;
     this.addText('\n');
   }
 

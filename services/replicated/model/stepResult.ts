@@ -5,9 +5,9 @@ import { limits } from './limits.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
 import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
-import type { TextEdit } from './packing/textPatch.js';
 import { Rejection } from './rejection.js';
 import type { Activity, Instance, InstanceFailure, Timer } from './state/instance.js';
+import { type TextEdit } from './state/patchedText.js';
 import type { StateHead } from './state/stateText.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
@@ -88,7 +88,7 @@ export interface Draft extends DraftBase {
   readonly activityEvents: readonly ActivityEvent[];
   /** The instance that a speculation has made of this draft. Storing it again saves its digest. */
   speculated?: Instance | undefined;
-  /** The patch in the log, which watchers get too. */
+  /** The patch in the log, which watchers get too. A step that knows it saves a comparison. */
   readonly edit?: TextEdit | undefined;
 }
 

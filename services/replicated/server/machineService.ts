@@ -9,6 +9,7 @@ import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
+import { encodeDeferred } from '../../../actors/wire/rawJson.js';
 import { encoder } from '../../../actors/wire/utf8.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { adminFrontEnd } from '../../platform/host/adminFrontEnd.js';
@@ -92,6 +93,10 @@ export function machineService(createInstances: (serverId: ServerId) => Instance
     ),
     // The leader raises the kind if the state machine requires it.
     encodeValue: (value) => codec.encode(value),
+    encodeCachedValue: (value) =>
+      value instanceof Object && !(value instanceof Uint8Array)
+        ? encodeDeferred(value)
+        : codec.encode(value),
     createStore: (host) => createStore(createInstances(host.serverId), host),
   };
 }

@@ -135,7 +135,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       holdLevel: options.holdLevel,
       servers,
       stateMachine: this.#createStateMachine(),
-      encodeValue,
+      encodeValue: service.encodeCachedValue ?? encodeValue,
       settings: { thrifty, slowIdleHeartbeats: true, ...settings },
     };
     const warn = (line: string) => log(id, line);

@@ -36,6 +36,7 @@ import {
   isHeapShort,
   reserveFraction,
 } from '../../model/state/memoryBudget.js';
+import { textIn } from '../../model/state/patchedText.js';
 import { headOf } from '../../model/state/stateText.js';
 import type { Draft, DraftBase } from '../../model/stepResult.js';
 import type { LinkWait } from '../../model/systemCommand.js';
@@ -214,7 +215,7 @@ export class MemoryGuard {
 
   /** While the ids are full, a client may add no key, and only the ids that a workflow needs. */
   #fitsFullIds(draft: Draft, base: DraftBase, source: StepSource, hasId: boolean): boolean {
-    if (base.text === '') return false;
+    if (textIn(base) === '') return false;
     if (!hasId || draft.state.status !== 'active') return true;
     // An account that can be closed may never end, so its ids need a bound too.
     const { bytes } = source.store.receipts;
@@ -242,7 +243,7 @@ export class MemoryGuard {
       return true;
     }
     if (reserveUsed > 1 && outputBytes > 0 && this.awaitsParent(address, store)) return false;
-    const isNew = base.text === '';
+    const isNew = textIn(base) === '';
     // A draft lacks the link to a parent, which no step changes.
     const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
     const growth = sizeOf(next) - sizeOf(stored ?? base) + (chargesId ? bytesPerReceipt : 0);
@@ -272,7 +273,7 @@ export class MemoryGuard {
     // Unlike a concatenation, `join` copies the labels, which are slices of whole states.
     const request = this.#requestFor([machine, from, to].join(), address, store, message);
     if (this.#loans!.admitStep(request, next, backlogGrowth)) return true;
-    this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
+    this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(textIn(draft)).value)}`);
     return false;
   }
 
@@ -369,9 +370,9 @@ function machineCanEnd(name: string, { code }: StepSource): boolean {
 }
 
 /** Returns the memory of an output as a message. A short one takes less than its instance frees. */
-function outputBytesOf({ state, text }: Draft): number {
-  if (state.status !== 'done') return 0;
-  const { length } = JSON.stringify(parseState(text).output ?? null);
+function outputBytesOf(draft: Draft): number {
+  if (draft.state.status !== 'done') return 0;
+  const { length } = JSON.stringify(parseState(draft.text).output ?? null);
   return length > endingBytesMax ? messageBytes + bytesPerCharacter * length : 0;
 }
 

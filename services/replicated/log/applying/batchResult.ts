@@ -1,13 +1,16 @@
 /** Builds the results of events as JSON from the stored states, so that no server parses them. */
-import { JsonText, rawJson } from '../../../../actors/wire/rawJson.js';
+import { JsonText, type LongText, rawJson } from '../../../../actors/wire/rawJson.js';
 import type { BatchResult, InstanceResult } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
+import { type StateText, textIn } from '../../model/state/patchedText.js';
 import type { Draft } from '../../model/stepResult.js';
 
 export class BatchResultBuilder {
   readonly #fields: Pick<BatchResult, 'index' | 'at'>;
   readonly #indexJson: string;
   readonly #atJson: string;
+  /** The results up to the latest patched state, and those after it. */
+  readonly #parts: (LongText | string)[] = [];
   #json = '';
 
   constructor(index: number, at: number) {
@@ -17,27 +20,36 @@ export class BatchResultBuilder {
   }
 
   /** If `stateText` is given, it becomes the result's snapshot. */
-  add(result: BatchResult['results'][number], stateText?: string): void {
+  add(result: BatchResult['results'][number], stateText?: StateText): void {
     const json = JSON.stringify(result);
-    this.#append(
-      stateText === undefined ? json : `${json.slice(0, -1)}${snapshotJson(stateText)}}`,
-    );
+    if (stateText === undefined) this.#append(json);
+    else this.#appendAround(json.slice(0, -1), stateText, '}');
   }
 
   /** Adds the `InstanceResult` of the event that has made the store's latest change. */
   addChange(
-    { text, handled, replyJson }: Draft,
+    draft: Draft,
     { revision, machinesVersion }: Pick<InstanceStore, 'machinesVersion' | 'revision'>,
   ): void {
-    const view = `,"version":${revision}${snapshotJson(text)}${replyFieldOf(replyJson)}`;
-    this.#append(
-      `${this.#indexJson}${view}${this.#atJson},"handled":${handled}${endOf(machinesVersion)}`,
-    );
+    const fields = `${replyFieldOf(draft.replyJson)}${this.#atJson},"handled":${draft.handled}`;
+    const end = fields + endOf(machinesVersion);
+    this.#appendAround(`${this.#indexJson},"version":${revision}`, textIn(draft), end);
   }
 
   finish(): BatchResult {
-    const json = `${this.#indexJson}${this.#atJson},"results":[${this.#json}]}`;
+    const [start, end] = [`${this.#indexJson}${this.#atJson},"results":[`, `${this.#json}]}`];
+    const json = this.#parts.length === 0 ? start + end : [start, ...this.#parts, end];
     return rawJson<BatchResult>(json, ['index', 'at', 'results'], this.#fields);
+  }
+
+  #appendAround(start: string, state: StateText, end: string): void {
+    this.#append(`${start},"snapshot":`);
+    // The text of a large state ends in a space.
+    if (typeof state === 'string') this.#json += state.trimEnd() + end;
+    else {
+      this.#parts.push(this.#json, state.trimEnd());
+      this.#json = end;
+    }
   }
 
   #append(json: string): void {
@@ -47,14 +59,17 @@ export class BatchResultBuilder {
 
 /** Like `addChange`, outside a batch. The result can only be encoded as JSON. */
 export function changeResultOf(
-  { text, handled, replyJson }: Draft,
+  draft: Draft,
   { revision, machinesVersion }: Pick<InstanceStore, 'machinesVersion' | 'revision'>,
   index: number,
   at: number,
 ): InstanceResult {
-  const view = `{"index":${index},"version":${revision}${snapshotJson(text)},"at":${at}`;
+  const start = `{"index":${index},"version":${revision},"snapshot":`;
+  const state = textIn(draft).trimEnd();
+  const fields = `,"at":${at},"handled":${draft.handled}${replyFieldOf(draft.replyJson)}`;
+  const end = fields + endOf(machinesVersion);
   return new JsonText(
-    `${view},"handled":${handled}${replyFieldOf(replyJson)}${endOf(machinesVersion)}`,
+    typeof state === 'string' ? start + state + end : [start, state, end],
   ) as never;
 }
 
@@ -64,9 +79,4 @@ function replyFieldOf(replyJson: string | undefined): string {
 
 function endOf(machinesVersion: number): string {
   return machinesVersion > 1 ? `,"release":${machinesVersion}}` : '}';
-}
-
-function snapshotJson(text: string): string {
-  // The text of a large state ends in a space.
-  return `,"snapshot":${text.trimEnd()}`;
 }

@@ -36,6 +36,7 @@ import {
   unpackEvent,
   usedKeyRejection,
 } from '../../model/state/instanceCommand.js';
+import { type TextHolder, textIn } from '../../model/state/patchedText.js';
 import { resultStateOf, unparsedStateOf } from '../../model/state/stateText.js';
 import type { Delivery, Draft } from '../../model/stepResult.js';
 import { parseSystemCommand } from '../../model/systemCommand.js';
@@ -106,16 +107,17 @@ export class ClientEvents {
         const send = this.batchedSendOf(command);
         if (send !== undefined) {
           const result = this.sendAll(send, index, logTimeMs, true);
-          const text = this.omitsState(send)
+          const shown = this.omitsState(send)
             ? undefined
-            : store.get(addressOf(send.machine, send.key))?.text;
+            : store.get(addressOf(send.machine, send.key));
+          const text = shown && textIn(shown);
           batch?.add(result, result.snapshot === undefined ? text : undefined);
           length += text?.length ?? 0;
         } else {
           const draft = this.send(command as InstanceCommand, index, logTimeMs);
           if (draft.isChanged) batch?.addChange(draft, store);
           else batch?.add(this.replyOf(draft, index));
-          length += draft.text.length;
+          length += textIn(draft).length;
         }
       } catch (thrown) {
         if (thrown instanceof CannotApply) throw thrown;
@@ -418,15 +420,15 @@ export class ClientEvents {
     if (this.omitsState(command))
       return { at: context.logTimeMs, version: instance?.version ?? context.store.revision };
     if (context.hasJsonResults && context.shownAsStored(address) !== undefined) {
-      const { version: revision, text } = instance!;
       return {
         at: context.logTimeMs,
-        version: revision,
-        snapshot: unparsedStateOf(text),
+        version: instance!.version,
+        snapshot: unparsedStateOf(textIn(instance!)),
         ...context.versionTag,
       };
     }
-    const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
+    const isCurrent =
+      draft?.isChanged === true && instance !== undefined && haveSameText(draft, instance);
     const { version: revision, state } = isCurrent
       ? { version: instance.version, state: wholeStateOf(draft) }
       : context.updateOf(address);
@@ -449,6 +451,10 @@ function reusedIdRejection({ address, outcomes }: Receipt): Rejection {
   );
 }
 
-function wholeStateOf({ state, text }: Draft): PackedState {
-  return 'context' in state ? (state as PackedState) : resultStateOf(text);
+function haveSameText(a: TextHolder, b: TextHolder): boolean {
+  return textIn(a) === textIn(b) || a.text === b.text;
+}
+
+function wholeStateOf(draft: Draft): PackedState {
+  return 'context' in draft.state ? (draft.state as PackedState) : resultStateOf(textIn(draft));
 }

@@ -8,6 +8,7 @@ import type { Packed } from '../../model/packing/pack.js';
 import { historyLimits } from '../../model/state/histories.js';
 import { parseAddress } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
+import { textIn } from '../../model/state/patchedText.js';
 import { headOf, type StateHead } from '../../model/state/stateText.js';
 import { activityEventTypes } from '../../model/stepResult.js';
 import { clipEvent, shortMessageOf, wholeEventJson } from '../../reads/listing/instanceSummary.js';
@@ -82,7 +83,7 @@ export class HistoryRecorder {
     if (options === false) return;
     const { entries = historyLimits.entriesDefault, payloads = this.#hasPayloadsByDefault } =
       options;
-    const state = step.state ?? headOf(store.get(address)!.text);
+    const state = step.state ?? headOf(textIn(store.get(address)!));
     const { histories } = store;
     const event = step.event ? eventJson(step.event, payloads) : undefined;
     if (step.activity !== undefined)

@@ -6,6 +6,7 @@ import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { describeEvent, unpackError } from '../../model/packing/packedState.js';
 import type { Instance } from '../../model/state/instance.js';
+import { sharedTextIn, withText } from '../../model/state/patchedText.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
 import type { Change } from '../../reads/changes/changeRing.js';
@@ -126,7 +127,8 @@ export class InstanceWriter {
   }
 
   #storeChange(draft: Draft): void {
-    const { address, text, timers, lastNumber, failure, reason } = draft;
+    const { address, timers, lastNumber, failure, reason } = draft;
+    const text = sharedTextIn(draft);
     const { store, trace } = this.context;
     const activities =
       trace === undefined || draft.activities.length === 0
@@ -150,7 +152,6 @@ export class InstanceWriter {
     const layout = store.charts?.fieldFor(address);
     const next = {
       address,
-      text,
       timers,
       activities,
       failure,
@@ -161,7 +162,7 @@ export class InstanceWriter {
       release: machinesVersion,
       layout,
     };
-    const instance = store.change(next, store.reserveRevision(), draft.speculated);
+    const instance = store.change(withText(next, text), store.reserveRevision(), draft.speculated);
     if (store.isSpeculative) draft.speculated = instance;
     if (hasOutcome) this.#outgoing.reportEnd(instance);
     const delta = store.isSpeculative ? undefined : deltaOf(before, instance, draft.edit);

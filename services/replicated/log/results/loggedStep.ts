@@ -10,9 +10,17 @@ import { isSameList } from '../../../../machines/basics/arrays.js';
 import { limits } from '../../model/limits.js';
 import { packErrorData, withErrorData } from '../../model/packing/errorData.js';
 import { type Packed, pack, unpack } from '../../model/packing/pack.js';
-import { applyPatch, createPatch, type TextPatch } from '../../model/packing/textPatch.js';
+import { createPatch, type TextPatch } from '../../model/packing/textPatch.js';
 import { Rejection, SchemaRejection, UnhandledActivityError } from '../../model/rejection.js';
 import { type Activity, emptyList, type Timer } from '../../model/state/instance.js';
+import {
+  patchedTextLengthMin,
+  patchText,
+  type StateText,
+  sharedTextIn,
+  textIn,
+  withText,
+} from '../../model/state/patchedText.js';
 import { headOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
 import { Backpressure, MissingState, type Step, StepTimeout } from '../../step/stepRunner.js';
@@ -155,7 +163,9 @@ function encodeDraft(step: Step, draft: Draft): LoggedStep {
   if (emitted.length > 0) (details ??= {}).emitted = emitted.map((event) => pack(event, 'event'));
   if (replyJson !== undefined) (details ??= {}).replyJson = replyJson;
   if (draft.outcomeCount !== undefined) (details ??= {}).outcomeCount = draft.outcomeCount;
-  const patch = createPatch(base.text, draft.text);
+  const { edit } = draft;
+  const isKnown = edit?.after === sharedTextIn(draft) && edit.before === textIn(base);
+  const patch = isKnown ? edit.patch : createPatch(base.text, draft.text);
   return details === undefined ? [tag, patch] : [tag, patch, details];
 }
 
@@ -168,10 +178,10 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
   if (details.error !== undefined) return { hasThrown: true, value: decodeError(details.error) };
   if (base === undefined) return { hasThrown: false, value: details.value };
   const isChanged = (tag & 2) !== 0;
-  const text = isChanged ? (own?.text ?? applyPatch(base.text, patch)) : base.text;
-  const draft: Draft = {
+  const before = sharedTextIn(base);
+  const text = isChanged ? textAfter(before, patch, own) : before;
+  const draft: Omit<Draft, 'text'> = {
     address: base.address,
-    text,
     timers: decodeList(details.timers, base.timers),
     activities: decodeList(details.activities, base.activities),
     release: base.release,
@@ -187,9 +197,16 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     effects: own?.effects ?? emptyList,
     activityEvents: own?.activityEvents ?? emptyList,
     speculated: undefined,
-    edit: isChanged ? { before: base.text, after: text, patch } : undefined,
+    edit: isChanged ? { before, after: text, patch } : undefined,
   };
-  return { hasThrown: false, value: draft };
+  return { hasThrown: false, value: withText(draft, text) };
+}
+
+function textAfter(before: StateText, patch: TextPatch, own: Draft | undefined): StateText {
+  if (own === undefined) return patchText(before, patch);
+  const text = sharedTextIn(own);
+  const isReady = typeof text !== 'string' || before.length < patchedTextLengthMin;
+  return isReady ? text : patchText(before, patch);
 }
 
 function encodeList<T extends Timer | Activity>(items: readonly T[], before: readonly T[]) {

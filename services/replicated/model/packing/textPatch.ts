@@ -11,13 +11,6 @@
  */
 export type TextPatch = readonly (number | string)[];
 
-/** A patch with its two texts. */
-export interface TextEdit {
-  readonly before: string;
-  readonly after: string;
-  readonly patch: TextPatch;
-}
-
 /** A shorter range would take more space than its text. */
 const rangeLengthMin = 8;
 /** The lengths of the samples. Only a long one tells the similar items of a list apart. */

@@ -5,9 +5,14 @@
  * rarely encoded. Then the table gets an equal instance whose `text` decodes the bytes on demand.
  * A string that waits in the queue reaches V8's old generation, and leaves a gap there. So once the
  * queue has overflowed, only an instance that has changed shortly before enters it.
+ *
+ * A patched text (`patchedText.ts`) is outside the heap already. It stays as it is until the
+ * overhead of all patched texts exceeds the queue's limit.
+ *
  * No replicated state depends on which instances are idle.
  */
 import { type Instance, largeStateLengthMin } from './instance.js';
+import { patchedOf, textIn } from './patchedText.js';
 import { readText, type StoredText, TextSegments } from './textSegments.js';
 
 /** A shorter text stays a string, which takes no more memory than the reference to a segment. */
@@ -73,7 +78,7 @@ export interface IdleHost {
 }
 
 export class IdleInstances {
-  /** The total length of the texts that may wait in the queue. */
+  /** The total length of the texts that may wait in the queue, and the overhead of patched ones. */
   lengthMax = recentLengthMax;
   readonly #host: IdleHost;
   readonly #segments = new TextSegments();
@@ -81,6 +86,10 @@ export class IdleInstances {
   #queue: string[] = [];
   #head = 0;
   #recentLength = 0;
+  /** The overhead that is counted for each patched text, by address, oldest first. */
+  readonly #overheads = new Map<string, number>();
+  #overheadBytes = 0;
+  #patchedBytes = 0;
 
   constructor(host: IdleHost) {
     this.#host = host;
@@ -88,13 +97,19 @@ export class IdleInstances {
 
   /** The memory of all long texts. A character that waits in the queue counts as one byte. */
   get bytes(): number {
-    return this.#segments.liveBytes + this.#recentLength;
+    return this.#segments.liveBytes + this.#recentLength + this.#patchedBytes + this.#overheadBytes;
+  }
+
+  /** The part of `bytes` that patched texts keep on the heap, at most. */
+  get heapBytes(): number {
+    return this.#overheadBytes;
   }
 
   /** Call it after each change of the table and its indexes. */
   change(before: Instance | undefined, after: Instance | undefined): void {
     if (before instanceof IdleInstance)
       this.#segments.release(before.stored, this.#host.isFrozen());
+    this.#countPatched(before, after);
     const lengthBefore = recentLengthOf(before);
     const lengthAfter = recentLengthOf(after);
     this.#recentLength += lengthAfter - lengthBefore;
@@ -104,9 +119,32 @@ export class IdleInstances {
     }
     while (this.#recentLength > this.lengthMax || this.#queue.length - this.#head > recentCountMax)
       this.#makeIdle(this.#host.get(this.#queue[this.#head++]!));
+    if (this.#overheadBytes > this.lengthMax) this.#shedPatched();
     if (this.#head < recentCountMax) return;
     this.#queue = this.#queue.slice(this.#head);
     this.#head = 0;
+  }
+
+  #countPatched(before: Instance | undefined, after: Instance | undefined): void {
+    const [old, next] = [patchedOf(before), patchedOf(after)];
+    if (old === undefined && next === undefined) return;
+    const { address } = (before ?? after)!;
+    const overhead = next?.overheadBytes ?? 0;
+    this.#patchedBytes += (next?.byteLength ?? 0) - (old?.byteLength ?? 0);
+    this.#overheadBytes += overhead - (this.#overheads.get(address) ?? 0);
+    if (next === undefined) this.#overheads.delete(address);
+    else this.#overheads.set(address, overhead);
+  }
+
+  /** Makes several instances idle, because finding the first entry of a map takes long. */
+  #shedPatched(): void {
+    const bytesMax = this.#overheadBytes - this.lengthMax / 256;
+    for (const address of this.#overheads.keys()) {
+      if (this.#overheadBytes <= bytesMax && this.#overheadBytes <= this.lengthMax) return;
+      const instance = this.#host.get(address)!;
+      this.#countPatched(instance, undefined);
+      this.#moveToSegments(instance);
+    }
   }
 
   #skipsQueue(
@@ -122,6 +160,10 @@ export class IdleInstances {
   #makeIdle(instance: Instance | undefined): void {
     if (instance === undefined || recentLengthOf(instance) === 0) return;
     this.#recentLength -= instance.text.length;
+    this.#moveToSegments(instance);
+  }
+
+  #moveToSegments(instance: Instance): void {
     const stored = this.#segments.add(instance.text);
     this.#host.substitute(new IdleInstance(instance, stored, this.#host.sharedLabelOf(instance)));
   }
@@ -129,5 +171,6 @@ export class IdleInstances {
 
 function recentLengthOf(instance: Instance | undefined): number {
   if (instance === undefined || instance instanceof IdleInstance) return 0;
-  return instance.text.length < idleLengthMin ? 0 : instance.text.length;
+  const text = textIn(instance);
+  return typeof text !== 'string' || text.length < idleLengthMin ? 0 : text.length;
 }

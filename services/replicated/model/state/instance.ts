@@ -9,6 +9,7 @@ import type {
 } from '../../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
 import type { Link } from '../packing/packedState.js';
+import { type StateText, textIn, withText } from './patchedText.js';
 
 /** A timer that sends a delayed event, or removes a finished instance. */
 export interface Timer {
@@ -237,7 +238,7 @@ export interface Instance {
   readonly address: string;
   /** The number of this instance's last change, from a counter shared by all instances. */
   readonly version: number;
-  /** A `PackedState` as JSON. Reading it may decode it (`idleInstances.ts`). */
+  /** A `PackedState` as JSON. Reading it may build it (`idleInstances.ts`, `patchedText.ts`). */
   readonly text: string;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
@@ -373,11 +374,12 @@ class PlainInstance implements Instance {
     return #textHash in instance ? instance.#textHash : undefined;
   }
 
-  constructor(fields: Omit<Instance, 'digest'>, digest: StateDigest, textHash?: string) {
+  constructor(fields: InstanceFields, digest: StateDigest, textHash?: string) {
     this.#textHash = textHash;
     this.address = fields.address;
     this.version = fields.version;
-    this.text = fields.text;
+    if (typeof fields.text === 'string') this.text = fields.text;
+    else withText(this, fields.text);
     this.timers = fields.timers;
     this.activities = fields.activities;
     this.release = fields.release;
@@ -387,21 +389,29 @@ class PlainInstance implements Instance {
   }
 }
 
+interface InstanceFields extends Omit<Instance, 'digest' | 'text'> {
+  readonly text: StateText;
+}
+
 /** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
 export function createInstance(
-  fields: Omit<Instance, 'digest'>,
+  fields: InstanceFields,
   header = serializeHeader(withoutLongPayloads(fields)),
 ): Instance {
   const { text, failure, reason, pause } = fields;
-  const hash = text.endsWith(largeMark) ? wordHashOf(text) : undefined;
-  const instance: Instance = new PlainInstance(fields, digestOf(header, hash ?? text), hash);
+  const hash = text.slice(-1) === largeMark ? wordHashOf(text) : undefined;
+  const instance: Instance = new PlainInstance(
+    fields,
+    digestOf(header, hash ?? text.toString()),
+    hash,
+  );
   if (pause !== undefined) return { ...instance, pause, ...(failure && { failure, reason }) };
   return failure === undefined ? instance : { ...instance, failure, reason };
 }
 
 /** Returns a hash of the state alone. Unlike the digest, it does not change with a claim. */
 export function textHashOf(instance: Instance): string {
-  return PlainInstance.textHashOf(instance) ?? wordHashOf(instance.text);
+  return PlainInstance.textHashOf(instance) ?? wordHashOf(textIn(instance));
 }
 
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
@@ -478,11 +488,15 @@ const hashedBytes = new Uint8Array(largeStateLengthMin);
 const hashedWords = new DataView(hashedBytes.buffer);
 
 /** Hashes a text's UTF-8 four bytes at a time, which is several times faster than `digestOf`. */
-function wordHashOf(text: string): string {
+function wordHashOf(text: StateText): string {
+  const source = typeof text === 'string' ? text : text.transientUtf8();
   let low = 0x811c9dc5 | 0;
   let high = text.length;
-  for (let from = 0; from < text.length; ) {
-    const { read, written } = encoder.encodeInto(text.slice(from), hashedBytes);
+  for (let from = 0; from < source.length; ) {
+    const { read, written } =
+      typeof source === 'string'
+        ? encoder.encodeInto(source.slice(from), hashedBytes)
+        : copyCharacters(source.subarray(from), hashedBytes);
     hashedBytes.fill(0, written, written + 3);
     for (let offset = 0; offset < written; offset += 4) {
       const word = hashedWords.getInt32(offset, true);
@@ -492,6 +506,14 @@ function wordHashOf(text: string): string {
     from += read;
   }
   return formatDigest({ low, high });
+}
+
+/** Like `encodeInto`, for a text that is already UTF-8: copies the whole characters that fit. */
+function copyCharacters(utf8: Uint8Array, target: Uint8Array): { read: number; written: number } {
+  let end = Math.min(utf8.length, target.length);
+  while (end < utf8.length && (utf8[end]! & 0xc0) === 0x80) end--;
+  target.set(utf8.subarray(0, end));
+  return { read: end, written: end };
 }
 
 export function mixBits(half: number): number {

@@ -2,6 +2,7 @@
 import { transientUtf8Of } from '../../../../actors/wire/utf8.js';
 import { IdleInstance, idleLengthMin } from './idleInstances.js';
 import type { Activity, Instance, Timer } from './instance.js';
+import { patchedOf, textIn } from './patchedText.js';
 
 export type SizedInstance = Omit<Instance, 'version' | 'digest'>;
 
@@ -24,26 +25,29 @@ export function bytesOf(instance: SizedInstance | undefined): number {
   const textBytes =
     instance instanceof IdleInstance
       ? instance.stored.byteLength
-      : transientUtf8Of(instance.text).length;
+      : (patchedOf(instance)?.byteLength ?? transientUtf8Of(instance.text).length);
   return recordBytesOf(instance) + textBytes;
 }
 
 /** Like `bytesOf`, but fast: a character of a string counts as one byte. */
 export function roughBytesOf(instance: SizedInstance | undefined): number {
   if (instance === undefined || instance instanceof IdleInstance) return bytesOf(instance);
-  return recordBytesOf(instance) + instance.text.length;
+  return recordBytesOf(instance) + (patchedOf(instance)?.byteLength ?? instance.text.length);
 }
 
 /** Returns the memory that an instance takes besides a long state. */
 export function heapBytesOf(instance: SizedInstance | undefined): number {
   if (instance === undefined) return 0;
-  const isShort = !(instance instanceof IdleInstance) && instance.text.length < idleLengthMin;
+  const isShort = !(instance instanceof IdleInstance) && textIn(instance).length < idleLengthMin;
   return recordBytesOf(instance) + (isShort ? instance.text.length : 0);
 }
 
 /** Returns 0 unless the instance is in a final state. */
 export function finishedBytesOf(instance: SizedInstance | undefined): number {
-  const head = instance instanceof IdleInstance ? instance.label : instance?.text;
+  const head =
+    instance instanceof IdleInstance
+      ? instance.label
+      : (patchedOf(instance)?.prefix ?? instance?.text);
   return head?.startsWith('{"status":"done"') ? bytesOf(instance) : 0;
 }
 

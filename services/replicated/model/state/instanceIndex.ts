@@ -6,6 +6,7 @@ import { partitionPoint } from '../../../../machines/basics/arrays.js';
 import type { InstanceCondition } from '../../../platform/operations/admin/actorAdmin.js';
 import { IdleInstance } from './idleInstances.js';
 import { conditionOf, type Instance } from './instance.js';
+import { type StateText, textIn } from './patchedText.js';
 import type { Interval } from './sortKeys.js';
 
 const leafLengthMax = 512;
@@ -181,9 +182,9 @@ export class InstanceIndex {
   }
 }
 
-/** Like {@link labelOf}, but does not decode the state of an idle instance. */
+/** Like {@link labelOf}, but does not build the text of an idle or a patched state. */
 export function labelOfInstance(instance: Pick<Instance, 'text'>): string {
-  return instance instanceof IdleInstance ? instance.label : labelOf(instance.text);
+  return instance instanceof IdleInstance ? instance.label : labelOf(textIn(instance));
 }
 
 /** Matches the label of a top-level state, and the comma after it. */
@@ -193,7 +194,16 @@ const simpleLabel = /\{"status":"\w+","value":"[^"\\]*",/uy;
  * Returns the start of a state's JSON, up to the end of its fields `status` and `value`. Those are
  * the first two, so the context need not be parsed. Appending `}` makes the label valid JSON.
  */
-export function labelOf(text: string): string {
+export function labelOf(text: StateText): string {
+  if (typeof text === 'string') return labelOfString(text);
+  for (let start = text.prefix; ; start = text.slice(0, 4 * start.length)) {
+    const label = labelOfString(start);
+    if (label.length < start.length - 1 || start.length === text.length) return label;
+  }
+}
+
+/** Returns all but the last character if the label does not end earlier. */
+function labelOfString(text: string): string {
   simpleLabel.lastIndex = 0;
   if (simpleLabel.test(text)) return text.slice(0, simpleLabel.lastIndex - 1);
   let depth = 0;

@@ -32,6 +32,7 @@ import {
 import { bytesPerCharacter, finishedBytesOf, heapBytesOf, inboxBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
+import { sharedTextIn, textIn } from './patchedText.js';
 import { RateLedger, type RateRecord } from './rateLedger.js';
 import {
   pageCount,
@@ -302,12 +303,9 @@ export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
 }
 
 /** Returns the work of reading or writing an instance once. */
-export function workOf({
-  text,
-  timers,
-  activities,
-}: Pick<Instance, 'text' | 'timers' | 'activities'>): number {
-  return text.length + limits.workPerItem * (1 + timers.length + activities.length);
+export function workOf(instance: Pick<Instance, 'text' | 'timers' | 'activities'>): number {
+  const { timers, activities } = instance;
+  return textIn(instance).length + limits.workPerItem * (1 + timers.length + activities.length);
 }
 
 const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, rules: 1 };
@@ -497,7 +495,7 @@ export class InstanceStore {
 
   /** The part of `heldBytes` that stays on the JavaScript heap. */
   get heapBytes(): number {
-    return this.#objectBytes + this.receipts.heapBytes;
+    return this.#objectBytes + this.idle.heapBytes + this.receipts.heapBytes;
   }
 
   /** The memory of the messages that wait in the outbox, or for paused or failed instances. */
@@ -564,7 +562,6 @@ export class InstanceStore {
   change(next: NextInstance, revision = this.reserveRevision(), known?: Instance): Instance {
     const {
       address,
-      text,
       timers,
       activities,
       failure,
@@ -578,7 +575,7 @@ export class InstanceStore {
     const fields = {
       address,
       version: revision,
-      text,
+      text: sharedTextIn(next),
       timers,
       activities,
       failure,

@@ -1,9 +1,10 @@
 /** Reads the stored JSON of a state without parsing its context, which few readers need. */
 
-import { JsonText, rawJson } from '../../../../actors/wire/rawJson.js';
+import { JsonText, type RawText, rawJson } from '../../../../actors/wire/rawJson.js';
 import { type PackedState, parseState } from '../packing/packedState.js';
 import type { Instance } from './instance.js';
 import { labelOf, labelOfInstance } from './instanceIndex.js';
+import { type StateText } from './patchedText.js';
 
 export type StateHead = Pick<PackedState, 'status' | 'value'>;
 
@@ -17,7 +18,7 @@ const stateFields = [
 ];
 
 /** Returns the status and the value of a state. Equal states share the object: never change it. */
-export function headOf(text: string): StateHead {
+export function headOf(text: StateText): StateHead {
   const label = labelOf(text);
   let head = heads.get(label);
   if (head !== undefined) return head;
@@ -29,14 +30,19 @@ export function headOf(text: string): StateHead {
 }
 
 /** Returns a state for the result of a command. Encoding a long one only copies its text. */
-export function resultStateOf(text: string): PackedState {
-  if (text.length <= parsedLengthMax) return parseState(text);
-  return rawJson(text.trimEnd(), stateFields, {});
+export function resultStateOf(text: StateText): PackedState {
+  if (text.length <= parsedLengthMax) return parseState(text.toString());
+  return rawJson(rawTextOf(text), stateFields, {});
 }
 
 /** Returns a state for a result that is only ever encoded as JSON. It has no readable fields. */
-export function unparsedStateOf(text: string): PackedState {
-  return new JsonText(text.trimEnd()) as unknown as PackedState;
+export function unparsedStateOf(text: StateText): PackedState {
+  return new JsonText(rawTextOf(text)) as unknown as PackedState;
+}
+
+/** The text of a large state ends in a space. */
+function rawTextOf(text: StateText): RawText {
+  return typeof text === 'string' ? text.trimEnd() : [text.trimEnd()];
 }
 
 export function statusAndValueOf(instance: Instance): StateHead {

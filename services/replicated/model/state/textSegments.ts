@@ -7,7 +7,12 @@
  *
  * Invariant: a `StoredText` always reads the same. A released one has a copy of its own.
  */
-import { encoder, strictDecoder, transientUtf8Of } from '../../../../actors/wire/utf8.js';
+import {
+  encoder,
+  isWellFormed,
+  strictDecoder,
+  transientUtf8Of,
+} from '../../../../actors/wire/utf8.js';
 
 interface Segment {
   readonly bytes: Uint8Array;
@@ -32,7 +37,6 @@ const [segmentBytesMin, segmentBytesMax] = [16 * 1024, 1024 * 1024];
 const sharedBytesMax = segmentBytesMax / 16;
 const gapFractionMax = 1 / 8;
 const quote = 0x22;
-const loneSurrogate = /\p{Surrogate}/u;
 
 /** The latest text that was added or read, because a step reads its state several times. */
 let latest: { readonly stored: StoredText; readonly text: string } | undefined;
@@ -67,10 +71,6 @@ function encode(text: string): Uint8Array {
   const isLossy = bytes.length > text.length && !isWellFormed(text);
   if (isLossy || text.startsWith('"')) return encoder.encode(JSON.stringify(text));
   return bytes;
-}
-
-function isWellFormed(text: string): boolean {
-  return (text as { isWellFormed?(): boolean }).isWellFormed?.() ?? !loneSurrogate.test(text);
 }
 
 export class TextSegments {

@@ -40,7 +40,7 @@ export class Watchers extends VersionedWatches<string, () => InstanceUpdate> {
 }
 
 function updateOf({ version: revision, text, emitted, rejected }: Change): InstanceUpdate {
-  const state = text === undefined ? undefined : parseState(text);
+  const state = text === undefined ? undefined : parseState(text.toString());
   return { version: revision, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
 }
 

@@ -19,6 +19,7 @@ import { pack } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
 import type { InstanceChange } from '../../model/state/instanceCommand.js';
+import { PatchedText, type StateText } from '../../model/state/patchedText.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { headOf } from '../../model/state/stateText.js';
 import { readText, type StoredText, storedFormOf } from '../../model/state/textSegments.js';
@@ -31,7 +32,7 @@ export interface Change {
   /** The version of the instance before this change, if it existed. */
   readonly previous?: number | undefined;
   /** The state as JSON; undefined if the instance was removed. */
-  readonly text: string | undefined;
+  readonly text: StateText | undefined;
   readonly delta?: StateDelta | undefined;
   readonly emitted: readonly EventObject[];
   /** The event and the error, if the machine threw on an event from a timer or an activity. */
@@ -40,7 +41,7 @@ export interface Change {
 
 interface StoredChange extends Pick<Change, 'address' | 'version' | 'previous' | 'delta'> {
   /** Undefined if the instance was removed or, with a `delta`, if the change was trimmed. */
-  readonly text: StoredText | string | undefined;
+  readonly text: StateText | StoredText | undefined;
   /** `emitted` and `rejected` as JSON. Most changes have neither. */
   readonly eventsJson: string | undefined;
   readonly length: number;
@@ -108,7 +109,7 @@ export class ChangeRing {
       address,
       version: revision,
       previous,
-      text: text && storedFormOf(text),
+      text: typeof text === 'string' ? storedFormOf(text) : text,
       delta,
       eventsJson,
       length,
@@ -224,7 +225,11 @@ const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefi
 /** Whether a change is known to leave its instance not active. A trimmed one has no status. */
 function isEnd({ text, delta }: StoredChange): boolean {
   if (text === undefined) return delta === undefined;
-  return headOf(typeof text === 'string' ? text : readText(text)).status !== 'active';
+  return headOf(stateTextOf(text)).status !== 'active';
+}
+
+function stateTextOf(text: StateText | StoredText): StateText {
+  return typeof text === 'string' || text instanceof PatchedText ? text : readText(text);
 }
 
 function trimmedLengthOf({ length, text, delta }: StoredChange): number {
@@ -239,7 +244,7 @@ function wholeChangeOf(
 ): InstanceChange {
   const { text, delta } = stored;
   if (text === undefined) return eventsOf(stored);
-  const json = typeof text === 'string' ? text : readText(text);
+  const json = stateTextOf(text).toString();
   const state = isBase && delta ? { patch: [json], hash: delta.hash } : { snapshot: stateOf(json) };
   return Object.assign(eventsOf(stored), state);
 }

@@ -1,8 +1,9 @@
 /** The server's side of `statePatches.ts`. */
 
 import { limits } from '../../model/limits.js';
-import { createPatch, type TextEdit } from '../../model/packing/textPatch.js';
+import { createPatch } from '../../model/packing/textPatch.js';
 import { type Instance, textHashOf } from '../../model/state/instance.js';
+import { type TextEdit, textIn } from '../../model/state/patchedText.js';
 
 export interface StateDelta {
   /** The hash and the length of the new text. */
@@ -20,12 +21,15 @@ export function deltaOf(
   after: Instance,
   logged?: TextEdit,
 ): StateDelta | undefined {
-  const { text } = after;
+  const text = textIn(after);
   if (text.length < limits.patchedLengthMin) return undefined;
   const whole = { hash: textHashOf(after), textLength: text.length };
-  if (before === undefined || 2 * before.text.length < text.length) return whole;
-  const isLogged = logged?.after === text && logged.before === before.text;
-  const patchJson = JSON.stringify(isLogged ? logged.patch : createPatch(before.text, text));
+  if (before === undefined) return whole;
+  const old = textIn(before);
+  if (2 * old.length < text.length) return whole;
+  const isLogged = logged?.after === text && logged.before === old;
+  const patch = isLogged ? logged.patch : createPatch(old.toString(), text.toString());
+  const patchJson = JSON.stringify(patch);
   if (2 * patchJson.length > text.length) return whole;
   return { ...whole, base: textHashOf(before), patchJson };
 }
