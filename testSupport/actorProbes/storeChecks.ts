@@ -179,10 +179,10 @@ export function beginSnapshotCheck(
     feeds: copyJson(it.feeds?.freeze() ?? []),
     areIdsFull: it.receipts.isFull,
     counters: copyJson({ ...it.counters, charts: it.charts?.packed }),
-    // The two stores differ in which instances are idle, and so are counted exactly.
+    // The two stores differ in which instances are idle or patched.
     bytes: instancesOf(it).reduce(
       (sum, instance) => sum + bytesOf(instance) - roughBytesOf(instance),
-      it.bytes - (it.fieldIndex?.bytes ?? 0) - (it.feeds?.bytes ?? 0),
+      it.bytes - it.idle.heapBytes - (it.fieldIndex?.bytes ?? 0) - (it.feeds?.bytes ?? 0),
     ),
   });
   const expected = stateOf(store);

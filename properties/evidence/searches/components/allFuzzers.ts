@@ -55,6 +55,7 @@ import {
   playLists,
   playTables,
 } from '../../../../services/replicated/model/state/instanceStore.fuzz.js';
+import { playPatchedTexts } from '../../../../services/replicated/model/state/patchedText.fuzz.js';
 import { playRecipeOwners } from '../../../../services/replicated/recipes/recipes.fuzz.js';
 import { playInvalidInput } from '../../../../services/replicated/replicate.fuzz.js';
 import { playSandbox } from '../../../../services/replicated/sandbox/sandbox.fuzz.js';
@@ -105,6 +106,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   nodeFolder: playFolder,
   outboxSender: playOutboxes,
   pack: playValues,
+  patchedText: playPatchedTexts,
   peerLinks: oneOf([playPeers, playListener, playMessages]),
   peerMonitor: playRecovery,
   proxyLogic: playProxyClients,

@@ -31,6 +31,7 @@ import type {
 } from '../../model/state/instanceCommand.js';
 import { noCodeReason } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
+import { copyWith } from '../../model/state/patchedText.js';
 import { headOf } from '../../model/state/stateText.js';
 import type { Activation } from '../../model/state/storedCharts.js';
 import type { Draft } from '../../model/stepResult.js';
@@ -328,7 +329,7 @@ export class Evaluator implements StepRunner {
       const isClaimed = activity.number > lastNumber && host.reserve(invoked, entry.term);
       return isClaimed ? withClaim(store, invoked, entry, false) : activity;
     });
-    return { ...draft, activities };
+    return copyWith(draft, { activities });
   }
 
   /** Seals the complete records. The first one must be complete, and be that of the next entry. */

@@ -36,7 +36,7 @@ import {
   isHeapShort,
   reserveFraction,
 } from '../../model/state/memoryBudget.js';
-import { textIn } from '../../model/state/patchedText.js';
+import { copyWith, textIn } from '../../model/state/patchedText.js';
 import { headOf } from '../../model/state/stateText.js';
 import type { Draft, DraftBase } from '../../model/stepResult.js';
 import type { LinkWait } from '../../model/systemCommand.js';
@@ -245,7 +245,7 @@ export class MemoryGuard {
     if (reserveUsed > 1 && outputBytes > 0 && this.awaitsParent(address, store)) return false;
     const isNew = textIn(base) === '';
     // A draft lacks the link to a parent, which no step changes.
-    const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
+    const next = stored?.parent === undefined ? draft : copyWith(draft, { parent: stored.parent });
     const growth = sizeOf(next) - sizeOf(stored ?? base) + (chargesId ? bytesPerReceipt : 0);
     const message = cause === 'message' ? source.message : undefined;
     const isChildOutcome = message?.link?.kind === 'outcome';

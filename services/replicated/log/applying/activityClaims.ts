@@ -14,6 +14,7 @@ import {
   parseAddress,
 } from '../../model/state/instance.js';
 import { type InstanceStore, type NextInstance, workOf } from '../../model/state/instanceStore.js';
+import { copyWith } from '../../model/state/patchedText.js';
 import { isRateCharge } from '../../model/state/rateLedger.js';
 import type { ClaimCommand } from '../../model/systemCommand.js';
 import type { Assignment } from '../../model/workerProtocol.js';
@@ -305,5 +306,5 @@ export function withoutBackoff(instance: Instance, previousNumber: number): Next
     const { notBeforeMs, ...rest } = activity;
     return notBeforeMs === undefined ? activity : { ...rest, number: ++lastNumber };
   });
-  return { ...instance, activities, lastNumber };
+  return copyWith(instance, { activities, lastNumber });
 }

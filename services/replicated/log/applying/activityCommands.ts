@@ -11,6 +11,7 @@ import {
   isCount,
 } from '../../model/state/instance.js';
 import { messageLimits } from '../../model/state/outbox.js';
+import { copyWith } from '../../model/state/patchedText.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
 import type {
   ClaimCommand,
@@ -130,7 +131,7 @@ export class ActivityCommands {
     } as const;
     steps.setCause(activity.trace);
     steps.applyInternalEvent(
-      { ...instance, activities },
+      copyWith(instance, { activities }),
       madeBy(activity.claim!.release, delivery),
       source,
     );
@@ -218,7 +219,7 @@ export class ActivityCommands {
       const saved = checkpoint === undefined ? undefined : this.#convert(pending, checkpoint, seed);
       const activity = saved ? withCheckpoint({ ...before, claim }, saved) : { ...before, claim };
       const activities = instance.activities.map((other) => (other === before ? activity : other));
-      const next = { ...instance, activities };
+      const next = copyWith(instance, { activities });
       if (event !== undefined) {
         const delivery = madeBy(claim.release, activityDelivery(activity, 'event', event));
         return steps.applyInternalEvent(next, delivery, source);

@@ -6,7 +6,7 @@ import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { describeEvent, unpackError } from '../../model/packing/packedState.js';
 import type { Instance } from '../../model/state/instance.js';
-import { sharedTextIn, withText } from '../../model/state/patchedText.js';
+import { copyWith, textIn, withText } from '../../model/state/patchedText.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
 import type { Change } from '../../reads/changes/changeRing.js';
@@ -48,7 +48,7 @@ export class InstanceWriter {
   /** Stores an instance that has gained no timer and no activity. */
   update(instance: Instance): Instance {
     const { store } = this.context;
-    return store.change({ ...instance, lastNumber: store.lastNumber });
+    return store.change(copyWith(instance, { lastNumber: store.lastNumber }));
   }
 
   fail(instance: Instance, cause: FailureCause): Instance {
@@ -128,7 +128,7 @@ export class InstanceWriter {
 
   #storeChange(draft: Draft): void {
     const { address, timers, lastNumber, failure, reason } = draft;
-    const text = sharedTextIn(draft);
+    const text = textIn(draft);
     const { store, trace } = this.context;
     const activities =
       trace === undefined || draft.activities.length === 0

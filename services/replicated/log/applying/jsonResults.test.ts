@@ -21,7 +21,13 @@ it.each([1, 2])('results from stored texts equal the parsed ones, at version %i'
       instances.apply(command as never, { index: ++index, term: 1, at: 2e12, random: () => 0 });
     apply({ duty: 'upgrade', release: encodeVersions({ release: 0, rules: newestSemantics }) });
     const target = { machine: 'm', key: 'k', release: version };
-    const results = ['\u0000raw', { b: '\ud800', 1: 2 }, 'x'.repeat(2_000)].flatMap((data) =>
+    const results = [
+      '\u0000raw',
+      { b: '\ud800', 1: 2 },
+      'x'.repeat(2_000),
+      'é'.repeat(3_000),
+      `${'é'.repeat(3_000)}😀`,
+    ].flatMap((data) =>
       ['set', 'ask', 'unknown'].flatMap((type) => [
         apply({ ...target, event: { type, data } }),
         apply({ ...target, duty: 'send', id: type, events: [{ type, data }] }),

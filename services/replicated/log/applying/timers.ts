@@ -4,6 +4,7 @@ import { limits } from '../../model/limits.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { type Instance, liveTimersOf, type Timer } from '../../model/state/instance.js';
 import { level7MissingPattern } from '../../model/state/instanceCommand.js';
+import { copyWith } from '../../model/state/patchedText.js';
 import { madeBy } from '../../model/stepResult.js';
 import { removeTimer } from '../../step/evaluation/instanceDraft.js';
 import { Backpressure } from '../../step/stepRunner.js';
@@ -126,7 +127,7 @@ export class Timers {
     // A timer may fire on the way to another step, whose cause it does not share.
     const { trace, isFromClient } = context;
     steps.setCause(undefined);
-    const isApplied = steps.applyInternalEvent({ ...instance, timers }, delivery, source);
+    const isApplied = steps.applyInternalEvent(copyWith(instance, { timers }), delivery, source);
     steps.setCause(trace, isFromClient);
     if (isApplied) return true;
     // Hold the later timers too, so that they keep their order.

@@ -17,7 +17,6 @@ import {
   patchedTextLengthMin,
   patchText,
   type StateText,
-  sharedTextIn,
   textIn,
   withText,
 } from '../../model/state/patchedText.js';
@@ -164,7 +163,7 @@ function encodeDraft(step: Step, draft: Draft): LoggedStep {
   if (replyJson !== undefined) (details ??= {}).replyJson = replyJson;
   if (draft.outcomeCount !== undefined) (details ??= {}).outcomeCount = draft.outcomeCount;
   const { edit } = draft;
-  const isKnown = edit?.after === sharedTextIn(draft) && edit.before === textIn(base);
+  const isKnown = edit?.after === textIn(draft) && edit.before === textIn(base);
   const patch = isKnown ? edit.patch : createPatch(base.text, draft.text);
   return details === undefined ? [tag, patch] : [tag, patch, details];
 }
@@ -178,7 +177,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
   if (details.error !== undefined) return { hasThrown: true, value: decodeError(details.error) };
   if (base === undefined) return { hasThrown: false, value: details.value };
   const isChanged = (tag & 2) !== 0;
-  const before = sharedTextIn(base);
+  const before = textIn(base);
   const text = isChanged ? textAfter(before, patch, own) : before;
   const draft: Omit<Draft, 'text'> = {
     address: base.address,
@@ -204,7 +203,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
 
 function textAfter(before: StateText, patch: TextPatch, own: Draft | undefined): StateText {
   if (own === undefined) return patchText(before, patch);
-  const text = sharedTextIn(own);
+  const text = textIn(own);
   const isReady = typeof text !== 'string' || before.length < patchedTextLengthMin;
   return isReady ? text : patchText(before, patch);
 }

@@ -15,6 +15,8 @@ import type {
 import { fieldsOf } from '../packing/pack.js';
 import { conditionOf, type Instance, parseAddress } from './instance.js';
 import { labelOfInstance, SortedAddresses } from './instanceIndex.js';
+import { patchedOf } from './patchedText.js';
+import { pickFields } from './pickFields.js';
 import {
   addressAt,
   boundAbove,
@@ -148,7 +150,7 @@ export class FieldIndex {
     const { machine } = parseAddress((before ?? after)!.address);
     const paths = this.fields.get(machine);
     if (paths === undefined) return;
-    const [old, next] = [before, after].map((it) => it && rowOf(it, machine));
+    const [old, next] = [before, after].map((it) => it && rowOf(it, machine, paths));
     const isSameState = old?.label === next?.label && old?.condition === next?.condition;
     for (const path of paths) {
       const oldValue = storedFieldOf(old?.context, path);
@@ -243,9 +245,26 @@ interface Row extends StateName {
   readonly context: unknown;
 }
 
-function rowOf(instance: Instance, machine: string): Row {
+function rowOf(instance: Instance, machine: string, paths: readonly string[]): Row {
   const [condition, label] = [conditionOf(instance), labelOfInstance(instance)];
-  return { machine, condition, label, address: instance.address, context: contextOf(instance) };
+  return {
+    machine,
+    condition,
+    label,
+    address: instance.address,
+    context: indexedContextOf(instance, paths),
+  };
+}
+
+/** Returns a context that has at least the indexed fields. */
+function indexedContextOf(instance: Instance, paths: readonly string[]): unknown {
+  const text = patchedOf(instance);
+  if (text === undefined) return contextOf(instance);
+  const picked = pickFields(
+    text,
+    paths.map((path) => ['context', ...path.split('.')]),
+  );
+  return (picked as { readonly context: unknown }).context;
 }
 
 function isIndexedAlike(a: unknown, b: unknown): boolean {

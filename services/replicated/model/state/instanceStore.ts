@@ -32,7 +32,7 @@ import {
 import { bytesPerCharacter, finishedBytesOf, heapBytesOf, inboxBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
-import { sharedTextIn, textIn } from './patchedText.js';
+import { textIn } from './patchedText.js';
 import { RateLedger, type RateRecord } from './rateLedger.js';
 import {
   pageCount,
@@ -575,7 +575,7 @@ export class InstanceStore {
     const fields = {
       address,
       version: revision,
-      text: sharedTextIn(next),
+      text: textIn(next),
       timers,
       activities,
       failure,

@@ -41,7 +41,7 @@ const [partsMax, wasteFractionMax] = [48, 1 / 8];
 const [objectBytes, partBytes] = [640, 16];
 const prefixLength = 64;
 
-/** The latest string that was built, so that `{ ...instance }` does not lose the shared base. */
+/** The latest string that was built, because a step may read its state several times. */
 let latest: { readonly source: PatchedText; readonly text: string } | undefined;
 
 export class PatchedText implements LongText {
@@ -249,8 +249,14 @@ export function textIn(holder: TextHolder): StateText {
   return patchedOf(holder) ?? holder.text;
 }
 
-/** Like `textIn`, but also finds the patched form for a holder that was just copied by spreading. */
-export function sharedTextIn(holder: TextHolder): StateText {
-  const text = textIn(holder);
-  return text === latest?.text ? latest.source : text;
+/** Equals `{ ...holder, ...fields }`, but keeps a patched text, whose string that would build. */
+export function copyWith<T extends TextHolder, F extends object>(
+  holder: T,
+  fields: F & { readonly text?: never },
+): T & F {
+  const text = patchedOf(holder);
+  if (text === undefined) return { ...holder, ...fields };
+  const copy: Record<string, unknown> = {};
+  for (const name of Object.keys(holder)) if (name !== 'text') copy[name] = holder[name as keyof T];
+  return withText(Object.assign(copy, fields), text) as unknown as T & F;
 }
