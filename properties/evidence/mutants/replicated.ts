@@ -675,6 +675,13 @@ const componentMutants: readonly Mutant[] = [
     'model/state/instanceIndex',
   ),
   mutant(
+    'patch-splits-pair',
+    'A patched text may be cut within a surrogate pair, which its UTF-8 cannot hold.',
+    ['Patched Text Reads the Same'],
+    ['model/state/patchedText.ts', '!parts.every((part) => this.#keepsPairs(part))', 'false'],
+    'model/state/patchedText',
+  ),
+  mutant(
     'unsafe-chart-accepted',
     '`replicate` accepts side effects without the option `effects`.',
     ['Unsafe Charts Are Refused'],

@@ -1,6 +1,6 @@
 /**
- * Patched Text Reads the Same: a patched text, and a store that holds such texts, must match strings
- * that get the same patches.
+ * Patched Text Reads the Same: a patched text, and a store that holds such texts, must match
+ * strings that get the same patches.
  */
 
 import { DeferredAnswer, SessionTable } from '../../../../actors/applying/sessions.js';
@@ -87,8 +87,7 @@ function playTexts(dice: Dice): void {
     let patch: TextPatch = [0, cut, ...middle, cut + removed, length];
     const after = applyPatch(expected, patch);
     // Most runs return to a text that UTF-8 can hold.
-    if (!isWellFormed(after) && !dice.oneIn(4))
-      patch = createPatch(expected, wellFormed(after));
+    if (!isWellFormed(after) && !dice.oneIn(4)) patch = createPatch(expected, wellFormed(after));
     [text, expected] = [patchText(text, patch), applyPatch(expected, patch)];
     checkText(dice, text, expected);
     versions.push([text, expected]);

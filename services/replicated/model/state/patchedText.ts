@@ -189,7 +189,9 @@ export class PatchedText implements LongText {
   }
 }
 
-/** The bytes from `start` up to `end` equal those of the base at offsets that are `shift` higher. */
+/**
+ * The bytes from `start` up to `end` equal those of the base at offsets that are `shift` higher.
+ */
 export interface SharedRange {
   readonly base: Utf8Base;
   readonly shift: number;

@@ -1,9 +1,9 @@
 /**
  * Parses some fields of a patched state, and skips the others.
  *
- * Skipping a value means finding the comma or bracket that ends it. A base remembers, for each block
- * of its bytes, how the block changes the depth of nesting. So a later version of the state scans
- * only its literals and the blocks in which a value ends.
+ * Skipping a value means finding the comma or bracket that ends it. A base remembers, for each
+ * block of its bytes, how the block changes the depth of nesting. So a later version of the state
+ * scans only its literals and the blocks in which a value ends.
  *
  * @example
  * pickFields(text, [['context', 'total']]); // { context: { total: 42 } }

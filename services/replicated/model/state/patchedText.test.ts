@@ -1,0 +1,42 @@
+import { expect, it, vi } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { attachSearch } from '../../leader/searchHooks.js';
+import { replicate } from '../../replicate.js';
+import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
+import { stateJson } from '../../testSupport/stores.fixture.js';
+import { copyWith, PatchedText, patchedOf, patchText, textIn, withText } from './patchedText.js';
+
+const json = stateJson('é😀'.repeat(1_000));
+
+it('a copy of a holder has no stale text, and only `copyWith` keeps the patched form', () => {
+  const text = PatchedText.of(json);
+  const holder = withText({ n: 1 }, text);
+  expect([textIn({ ...holder }), textIn({ ...holder, text: '{}' })]).toEqual([json, '{}']);
+  expect(patchedOf(copyWith(holder, { n: 2 }))).toBe(text);
+  expect({ ...copyWith(holder, { n: 2 }) }).toEqual({ n: 2, text: json });
+  expect(() => Object.assign(holder, { text: '{}' })).toThrow(TypeError);
+});
+
+it('a text with a lone surrogate stays a string', () => {
+  const cut = json.indexOf('😀') + 1;
+  const patched = patchText(json, [0, cut, cut + 1, json.length]);
+  expect(patched).toBe(json.slice(0, cut) + json.slice(cut + 1));
+});
+
+it('a follower applies an event to an indexed long state without building its string', () => {
+  const m = createMachine({
+    context: { notes: 'é😀'.repeat(1_000), count: 0 },
+    on: { add: { actions: assign({ count: ({ context }) => context['count'] + 1 }) } },
+  });
+  const group = new InstantGroup(replicate({ m }, { indexes: { m: ['count'] } }), 2);
+  for (let n = 0; n < 2; n++) group.send('k', 'add');
+  const { store } = group.members.get('s2')!.instances[attachSearch]();
+  const toString = vi.spyOn(PatchedText.prototype, 'toString');
+  const before = patchedOf(store.get('m/k'));
+  group.send('k', 'add');
+  const built = [...toString.mock.contexts];
+  toString.mockRestore();
+  const after = patchedOf(store.get('m/k'))!;
+  expect(built.filter((text) => text === before || text === after).length).toBe(0);
+  expect(after.toString()).toContain('"count":3');
+});
