@@ -47,11 +47,6 @@ let latest: { readonly source: PatchedText; readonly text: string } | undefined;
 export class PatchedText implements LongText {
   readonly length: number;
   readonly byteLength: number;
-  /**
-   * What the leader knows about the positions of the context's fields. It is not replicated. The
-   * memory limit counts the `bytes` that it has when the text is stored.
-   */
-  outline: { readonly bytes: number } | undefined;
   readonly #base: Utf8Base;
   /** No part begins or ends within a surrogate pair. */
   readonly #parts: TextPatch;
@@ -87,9 +82,8 @@ export class PatchedText implements LongText {
 
   /** The memory that this text holds beyond `byteLength`. Most of it is on the heap. */
   get overheadBytes(): number {
-    const tableBytes = this.#base.tableBytes + (this.outline?.bytes ?? 0);
     const patchBytes = partBytes * this.#parts.length + Math.max(0, this.#wastedBytes);
-    return objectBytes + tableBytes + patchBytes;
+    return objectBytes + this.#base.tableBytes + patchBytes;
   }
 
   get #wastedBytes(): number {
