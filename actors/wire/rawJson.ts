@@ -15,7 +15,7 @@ export interface LongText {
 export type RawText = string | readonly (LongText | string)[];
 
 function join(text: RawText): string {
-  return typeof text === 'string' ? text : text.join('');
+  return typeof text === 'object' ? text.join('') : text;
 }
 
 /** The texts that the `stringifyWithRawJson` call in progress has met. */
@@ -94,7 +94,7 @@ export class DeferredBytes {
 /** Returns the UTF-8 of {@link stringifyWithRawJson}. It is deferred if it has a long text. */
 export function encodeDeferred(value: object): DeferredBytes | Uint8Array {
   const parts = partsOf(value);
-  const isPlain = typeof parts === 'string' || parts.every((part) => typeof part === 'string');
+  const isPlain = typeof parts !== 'object' || parts.every((part) => typeof part === 'string');
   return isPlain ? encoder.encode(join(parts)) : new DeferredBytes(parts);
 }
 
