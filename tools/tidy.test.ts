@@ -378,6 +378,7 @@ describe('time, randomness and I/O', () => {
     'actors/basics/warnings.ts',
     'services/replicated/model/packing/platformBuffer.ts',
     'services/replicated/log/legacy/nondeterminismGuards.ts',
+    'services/replicated/sandbox/proxyExposure.ts',
     'services/replicated/sandbox/sandbox.ts',
     'services/replicated/sandbox/stepGlobals.ts',
     'services/replicated/sandbox/utcDates.ts',

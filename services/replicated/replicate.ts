@@ -24,8 +24,8 @@
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
  * - Of the servers, only one with the charts that the log records runs steps and activities.
  *
- * Limits: all instances are in memory, and a state may be up to 1 MiB of JSON. Steps share the
- * parts of a large one (`evaluation/largeStates.ts`). `model/limits.ts` has the other bounds.
+ * Limits: all instances are in memory, and a state may be up to 1 MiB of JSON. A step parses
+ * only what it touches (`evaluation/lazySteps.ts`). `model/limits.ts` has the other bounds.
  */
 
 import type { EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';

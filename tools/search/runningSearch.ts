@@ -15,6 +15,10 @@ import {
 } from '../../properties/evidence/searches/raft/guidedCases.js';
 import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
 import type { Case } from '../../properties/search/campaign.js';
+import {
+  LazyComparison,
+  lazyLaw,
+} from '../../services/replicated/testSupport/lazyEqualsEager.fixture.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
@@ -90,7 +94,7 @@ export class RunningSearch {
   /** Plays and counts a run. Resolves with its failure, if it has one. */
   async play(testCase: SearchCase): Promise<Violation | string | undefined> {
     this.counts.runs++;
-    if (typeof testCase === 'number') return (this.#search as SeedSearch)(testCase).catch(String);
+    if (typeof testCase === 'number') return playSeed(this.#search as SeedSearch, testCase);
     const search = this.#search as ScheduleSearch | AsyncSearch;
     const { violations, faults, sometimes, history, events } = await playCatching(search, testCase);
     for (const { fired } of Object.values(faults)) this.counts.faults += fired;
@@ -144,17 +148,41 @@ export class RunningSearch {
   }
 }
 
+/** Runs with an odd seed also run each step of an instance both lazily and eagerly. */
+function comparisonFor(seed: number): LazyComparison | undefined {
+  return seed % 2 === 0 ? undefined : new LazyComparison();
+}
+
+async function playSeed(search: SeedSearch, seed: number): Promise<string | undefined> {
+  const comparison = comparisonFor(seed);
+  const failure = await search(seed)
+    .catch(String)
+    .finally(() => comparison?.stop());
+  return comparison?.difference === undefined
+    ? failure
+    : `${lazyLaw.law}: ${comparison.difference}`;
+}
+
 async function playCatching(
   search: ScheduleSearch | AsyncSearch,
   testCase: Case<unknown>,
 ): Promise<Run> {
+  const comparison = comparisonFor(testCase.seed);
   try {
-    return await search.play(testCase);
+    const run = await search.play(testCase);
+    if (comparison === undefined || comparison.count === 0) return run;
+    const { count, difference: detail } = comparison;
+    if (detail === undefined)
+      return { ...run, sometimes: { ...run.sometimes, 'a step was lazy': count } };
+    const violation = { ...lazyLaw, detail, at: run.virtualMs, server: 'the run' };
+    return { ...run, ok: false, violations: [violation, ...run.violations] };
   } catch (error) {
     const at = testCase.schedule.forMs + (testCase.schedule.quietMs ?? 0);
     const law = { law: 'Whole Runs', sentence: 'A run finishes without throwing.' };
     const violations = [{ ...law, detail: String((error as Error).stack), at, server: 'the run' }];
     const counts = { virtualMs: at, events: 0, faults: {}, sometimes: {} };
     return { ok: false, digest: '', violations, history: [], detected: [], ...counts };
+  } finally {
+    comparison?.stop();
   }
 }

@@ -298,14 +298,10 @@ const clusterMutants: readonly Mutant[] = [
     ['log/applying/entries.ts', 'withBuffers(stored)', 'stored'],
   ),
   mutant(
-    'changed-item-shared',
-    'A step misses the change of an item of a large array.',
+    'lazy-item-lost',
+    'A step that touches a long list loses its last item.',
     ['Edits Apply Wholly or Not at All'],
-    [
-      'model/packing/pack.ts',
-      'index < end && Object.is(a[index], b[index])',
-      'index < end && typeof a[index] === typeof b[index]',
-    ],
+    ['model/packing/lazyState.ts', 'index < count; index++', 'index < count - 1; index++'],
   ),
   mutant(
     'step-time-is-rounded',
@@ -663,6 +659,13 @@ const clusterMutants: readonly Mutant[] = [
 
 /** The bugs that need no cluster. */
 const componentMutants: readonly Mutant[] = [
+  mutant(
+    'lazy-gap-copied',
+    'A step that removes an item of a long list stores that item again.',
+    ['Lazy Equals Eager'],
+    ['model/packing/lazyState.ts', 'next.range.from !== to + 1', 'next.range.from < to'],
+    'step/evaluation/lazySteps.all',
+  ),
   mutant(
     'index-lists-out-of-order',
     'An index does not merge the instances of several states in order.',

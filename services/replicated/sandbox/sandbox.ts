@@ -12,7 +12,7 @@
 import { nameLoop } from '../../../machines/xstate/loopDetector.js';
 import { adoptStandIns } from './errorClasses.js';
 import { watchPromises } from './nodeStepPromises.js';
-import { type Patch, patchesFor, UndoLog } from './patches.js';
+import { type Patch, UndoLog } from './patches.js';
 import { SeededBits } from './seededBits.js';
 import { onDate, running, type StepContext, stepUndoLog } from './stepContext.js';
 import { logTimePatches, reproducibilityPatches } from './stepGlobals.js';
@@ -93,11 +93,4 @@ export function withLoopStates(error: unknown): unknown {
 /** Applies further patches until the running step ends. */
 export function patchSandbox(patches: readonly Patch[]): void {
   stepUndoLog.apply(patches);
-}
-
-/** Replaces the platform's `structuredClone` until the returned function is called. */
-export function replaceStructuredClone(substitute: () => never): () => void {
-  const restore = saveSandbox();
-  stepUndoLog.apply(patchesFor(globalThis, { structuredClone: substitute }));
-  return restore;
 }

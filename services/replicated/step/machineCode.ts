@@ -18,7 +18,7 @@ import type { StepContext } from '../sandbox/stepContext.js';
 import { convertsPayloads, PayloadConverter } from './adapting/convertPayloads.js';
 import { ConversionCheck } from './adapting/droppedConversions.js';
 import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceDraft.js';
-import { LargeStates } from './evaluation/largeStates.js';
+import { LazySteps } from './evaluation/lazySteps.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
 import { type CodeVersions, publicNameOf, type VersionCode } from './machineVersions.js';
 import type { MachineStep, Step } from './stepRunner.js';
@@ -36,7 +36,7 @@ export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
 
 export class MachineCode {
   protected readonly host: CodeHost;
-  readonly #largeStates = new LargeStates();
+  readonly #lazySteps = new LazySteps();
 
   constructor(host: CodeHost) {
     this.host = host;
@@ -150,7 +150,7 @@ export class MachineCode {
       semantics,
       finalKeptMs,
       lastNumber,
-      largeStates: this.#largeStates,
+      lazySteps: this.#lazySteps,
     };
   }
 

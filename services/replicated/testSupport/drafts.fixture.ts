@@ -1,6 +1,7 @@
 /** Runs one instance through its drafts, without a cluster. Only JSON is kept between steps. */
 import type { AnyStateMachine, EventObject } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
+import { demand } from '../../../testSupport/runs/programChecks.js';
 import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
 import { pack } from '../model/packing/pack.js';
 import { withErrors } from '../model/packing/packExtensions.js';
@@ -17,7 +18,9 @@ import {
   removeTimer,
   stepDraft,
 } from '../step/evaluation/instanceDraft.js';
+import { LazySteps } from '../step/evaluation/lazySteps.js';
 import type { Migrate, VersionCode } from '../step/machineVersions.js';
+import { LazyComparison, lazyLaw } from './lazyEqualsEager.fixture.js';
 
 export function versionCodeOf(
   machine: AnyStateMachine,
@@ -78,8 +81,16 @@ export class DraftedInstance {
     return this.deliver({ event: pack(event, 'event') });
   }
 
+  /** Runs the step both lazily and eagerly. */
   deliver(delivery: Delivery, base = this.stored): ComputedDraft {
-    return this.store(stepDraft(this.versionCode, base, delivery, this.options()));
+    const options = { ...this.options(), lazySteps: new LazySteps() };
+    const comparison = new LazyComparison();
+    try {
+      return this.store(stepDraft(this.versionCode, base, delivery, options));
+    } finally {
+      comparison.stop();
+      demand(lazyLaw.law, comparison.difference === undefined, () => comparison.difference!);
+    }
   }
 
   fireNextTimer(): ComputedDraft {

@@ -64,7 +64,7 @@ import { playPayloadChains } from '../../../../services/replicated/step/adapting
 import { playEditChains } from '../../../../services/replicated/step/adapting/editChains.fuzz.js';
 import { playEditEffects } from '../../../../services/replicated/step/adapting/editEffects.fuzz.js';
 import { playCharts } from '../../../../services/replicated/step/evaluation/actorSystem.fuzz.js';
-import { playLargeStates } from '../../../../services/replicated/step/evaluation/largeStates.fuzz.js';
+import { playLazySteps } from '../../../../services/replicated/step/evaluation/lazySteps.fuzz.js';
 import { playUnsafeCharts } from '../../../../services/replicated/step/validation/validateMachine.fuzz.js';
 import { playWebRequests } from '../../../../services/replicated/web/webHandler.fuzz.js';
 import type { Dice } from '../../../../testSupport/runs/dice.js';
@@ -99,7 +99,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   instanceStore: oneOf([playTables, playLists]),
   instances: playEntries,
   instancesWithSeals: (dice) => playEntries(dice, true),
-  largeStates: playLargeStates,
+  lazySteps: playLazySteps,
   machineRouter: playShardCalls,
   memoryGuard: playMemory,
   nodeDisk: playFileFaults,

@@ -19,12 +19,11 @@ it.each([1, 2, 4, 5])('rules %i have only the parts of a step that their release
   const steps = legacySteps(level);
   const [text, delivery] = ['x'.repeat(2 ** 14), { event: {} }];
   const sinceRules5 = [
-    steps.cachedLengthMin <= text.length,
     steps.mark(text) !== text,
     steps.copy(delivery) !== delivery,
     steps.digestOf(text) !== undefined,
   ];
-  expect(sinceRules5).toEqual(Array(4).fill(level >= 5));
+  expect(sinceRules5).toEqual(Array(3).fill(level >= 5));
   const timer = { id: 't', dueMs: 1, number: 1, event: null };
   expect(steps.addTimer([timer], { ...timer, number: 2 })).toHaveLength(level === 1 ? 1 : 2);
   const store = expect(() => steps.assertStorable({ ...state, status: 'error' }));

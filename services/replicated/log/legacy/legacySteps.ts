@@ -57,6 +57,7 @@ export const level8Steps: UpgradeSemantics = {
 export const level7Steps: StepSemantics = {
   ...level8Steps,
   recordsWork: false,
+  mayBeLazy: false,
   identify: (_, number) => ({ number }),
 };
 
@@ -74,10 +75,7 @@ export function legacySteps(semanticsLevel: number): StepSemantics {
     migrateForStep: migratorOf(semanticsLevel),
     mark: (json) => withLargeMark(json, largeStateLengthMin),
   };
-  if (!supports(semanticsLevel, 'largeStates')) {
-    steps.cachedLengthMin = Number.POSITIVE_INFINITY;
-    steps.mark = (json) => json;
-  }
+  if (!supports(semanticsLevel, 'largeStates')) steps.mark = (json) => json;
   if (!supports(semanticsLevel, 'boundedSteps')) {
     steps.copy = (delivery) => delivery;
     steps.digestOf = () => undefined;

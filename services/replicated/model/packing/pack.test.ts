@@ -12,14 +12,11 @@ import {
   depthMax,
   NotPackable,
   pack,
-  type SharedArray,
   setEncoding,
-  setSharedArrays,
   unpack,
 } from './pack.js';
 import { withErrors } from './packExtensions.js';
 import { snapshotTemplateOf } from './packedState.js';
-import { encodeTree, materialize } from './sharedState.js';
 import {
   withBarePaths,
   withBareTags,
@@ -167,15 +164,6 @@ describe('base64', () => {
   });
 });
 
-it.each(['$set', '__proto__'])(
-  'a long value under the key %s survives in a shared state',
-  (key) => {
-    const json = `{"${key}":["${'x'.repeat(3_000)}"]}`;
-    const { tree } = encodeTree(JSON.parse(json));
-    expect([tree.children, JSON.stringify(materialize(tree, []))]).toEqual([undefined, json]);
-  },
-);
-
 it('the longest bigint and an invalid date are packed as JSON', () => {
   expect(throughJson(10n ** 9_999n)).toBe(10n ** 9_999n);
   expect(pack([new Date(Number.NaN), new Date(1), -0], '')).toEqual([
@@ -200,21 +188,6 @@ it.each([pack, unpack])('a getter that calls %o leaves the extension in force', 
     error: new Error('no'),
   };
   expect(pack(value, '', withErrors)).toMatchObject({ error: { $error: { message: 'no' } } });
-});
-
-it.each([0, 63, 699])('a shared list is checked for a new item at %i, and for its depth', (at) => {
-  const arrays: SharedArray[] = [];
-  const list = materialize(
-    encodeTree(Array.from({ length: 700 }, () => [[1]])).tree,
-    arrays,
-  ) as unknown[];
-  setSharedArrays(arrays);
-  onTestFinished(() => setSharedArrays([]));
-  const packed = pack(list.with(at, 7n), '') as unknown[];
-  expect([packed[at], (unpack(packed, '') as unknown[])[at]]).toEqual([{ $bigint: '7' }, 7n]);
-  const deepest = Array.from({ length: depthMax - 3 }).reduce((inner) => [inner], list);
-  expect(pack(deepest, '')).toBe(deepest);
-  expect(() => pack([deepest], '')).toThrow('nested deeper');
 });
 
 describe('a command in the form that earlier releases read', () => {

@@ -31,6 +31,7 @@ import { onDate } from '../../sandbox/stepContext.js';
 import { RealDate } from '../../sandbox/virtualDate.js';
 import { limits } from '../limits.js';
 import { Rejection } from '../rejection.js';
+import { type LazySource, LazyValue } from './lazyValue.js';
 import { asBuffer, isBuffer } from './platformBuffer.js';
 
 /** A JSON value. */
@@ -108,76 +109,26 @@ export interface Extension {
   readonly copies?: Map<object, unknown> | undefined;
   /** Default: each value has a budget of `valueLengthMax`. */
   readonly budget?: Budget | undefined;
+  /** Set for the parts of a state. Only those may hold lazy values once they are packed. */
+  readonly isForState?: boolean;
 }
 
 export type PackPart = (part: unknown, path: string) => Packed;
 
-/** Read-only plain data with its nesting depth (see `sharedState.ts`). It needs no inspection. */
-export const sharedValues = new WeakMap<
-  object,
-  { readonly height: number; readonly json: string }
->();
+/** The state whose lazy values the running step has. Any other proxy is read like an object. */
+let lazySource: LazySource | undefined;
 
-/** Primitives and shared values, and the greatest nesting depth among them. */
-export interface SharedArray {
-  readonly items: readonly unknown[];
-  readonly height: number;
+/** Returns the previous source. */
+export function setLazySource(next: LazySource | undefined): LazySource | undefined {
+  const previous = lazySource;
+  lazySource = next;
+  return previous;
 }
 
-/** The arrays that the current step has copies of. Comparing with one is faster than a lookup. */
-let sharedArrays: readonly SharedArray[] = [];
-
-export function setSharedArrays(arrays: readonly SharedArray[]): void {
-  sharedArrays = arrays;
-}
-
-/** Returns the first position from `from` on at which two arrays differ, or else `end`. */
-export function firstDifference(
-  a: readonly unknown[],
-  b: readonly unknown[],
-  from: number,
-  end: number,
-): number {
-  let index = from;
-  while (index < end && Object.is(a[index], b[index])) index++;
-  return index;
-}
-
-/** Returns plain items with which `values` probably agrees in most positions. */
-function similarItems(values: readonly unknown[], depth: number): readonly unknown[] | undefined {
-  if (sharedArrays.length === 0 || values.length < 64) return undefined;
-  const isSimilar = ({ items, height }: SharedArray) =>
-    depth + height <= depthMax && (items[0] === values[0] || items[63] === values[63]);
-  return sharedArrays.find(isSimilar)?.items;
-}
-
-/** Returns the first position from `from` on whose value is not the one in `plain`. */
-function nextUnknown(
-  values: readonly unknown[],
-  plain: readonly unknown[] | undefined,
-  from: number,
-): number {
-  if (plain === undefined) return from;
-  return firstDifference(values, plain, from, Math.min(values.length, plain.length));
-}
-
-/** Whether packing and unpacking at this depth return `value` as it is. */
-function isKnownPlain(value: unknown, depth: number): value is Packed {
-  if (typeof value !== 'object' || value === null) return isPlainLeaf(value);
-  const shared = sharedValues.get(value);
-  return shared !== undefined && depth + shared.height <= depthMax;
-}
-
-/** Like `isKnownPlain`, but charges the budget for such a value. */
-function isSkipped(value: unknown, depth: number): boolean {
-  if (typeof value !== 'object' || value === null) {
-    if (!isPlainLeaf(value)) return false;
-    spend(typeof value === 'string' ? value.length + 2 : 1);
-    return true;
-  }
-  const shared = sharedValues.get(value);
-  if (shared === undefined || depth + shared.height > depthMax) return false;
-  spend(shared.json.length);
+/** Whether packing returns `value` as it is. Charges the budget for such a value. */
+function isSkipped(value: unknown): boolean {
+  if (!isPlainLeaf(value)) return false;
+  spend(typeof value === 'string' ? value.length + 2 : 1);
   return true;
 }
 
@@ -254,8 +205,8 @@ export function onDateUnpacked(listener: () => void): void {
 
 /** Returns a function that ends any `pack` or `unpack` call that is interrupted after this one. */
 export function savePacking(): () => void {
-  const saved = { sharedArrays, extension, encoding, budget };
-  return () => void ({ sharedArrays, extension, encoding, budget } = saved);
+  const saved = { lazySource, extension, encoding, budget };
+  return () => void ({ lazySource, extension, encoding, budget } = saved);
 }
 
 /**
@@ -310,10 +261,24 @@ function packAt(value: unknown, path: string, depth: number): Packed {
       spend(tagLengthMin);
       return { $undefined: true };
     case 'object':
-      return value === null ? null : firstCopyOf(value, packObject(value, path, depth + 1));
+      return value === null ? null : packReference(value, path, depth);
     default:
       throw new NotPackable(path, `a ${typeof value} cannot be replicated; keep plain values`);
   }
+}
+
+function packReference(value: object, path: string, depth: number): Packed {
+  const lazy = lazySource && LazyValue.of(value, lazySource);
+  if (lazy === undefined || lazy.isTouched)
+    return firstCopyOf(value, packObject(lazy?.target ?? value, path, depth + 1));
+  const isForState = extension?.isForState === true;
+  if (isForState && depth <= lazy.depth) spend(lazy.range.to - lazy.range.from);
+  else {
+    // For a state, this checks that the value may be nested as deeply as it is now.
+    const packed = packObject(lazy.source.copyOf(lazy), path, depth + 1);
+    if (!isForState) return packed;
+  }
+  return lazy as never;
 }
 
 function firstCopyOf<T>(original: object, copy: T): T {
@@ -391,10 +356,9 @@ function packArray(values: readonly unknown[], path: string, depth: number): Pac
     );
   }
   let copy: Packed[] | undefined;
-  const plain = similarItems(values, depth);
-  for (let index = 0; (index = nextUnknown(values, plain, index)) < values.length; index++) {
+  for (let index = 0; index < values.length; index++) {
     const value = values[index];
-    if (isSkipped(value, depth)) continue;
+    if (isSkipped(value)) continue;
     const packed = packAt(value, `${path}[${index}]`, depth);
     if (packed !== value) (copy ??= values.slice() as Packed[])[index] = packed;
   }
@@ -416,7 +380,7 @@ function packRecord(
     if (key === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
     const value = record[key];
     spend(key.length + 4);
-    if (isSkipped(value, depth)) continue;
+    if (isSkipped(value)) continue;
     const packed = packAt(value, `${path}.${key}`, depth);
     if (packed === value) continue;
     copy ??= { ...record } as Record<string, Packed>;
@@ -464,6 +428,10 @@ export function unpack(packed: unknown, path: string, withExtension?: Extension)
 
 function unpackAt(packed: unknown, path: string, depth: number): unknown {
   if (typeof packed !== 'object' || packed === null) return packed;
+  if (packed instanceof LazyValue) {
+    if (packed.source.holdsDate(packed)) dateListener();
+    return packed.proxy;
+  }
   return firstCopyOf(packed, unpackObject(packed, path, depth + 1));
 }
 
@@ -480,10 +448,9 @@ function unpackObject(packed: object, path: string, depth: number): unknown {
 
 function unpackArray(packed: readonly unknown[], path: string, depth: number): unknown[] {
   let copy: unknown[] | undefined;
-  const plain = similarItems(packed, depth);
-  for (let index = 0; (index = nextUnknown(packed, plain, index)) < packed.length; index++) {
+  for (let index = 0; index < packed.length; index++) {
     const item = packed[index];
-    if (isKnownPlain(item, depth)) continue;
+    if (isPlainLeaf(item)) continue;
     const value = unpackAt(item, `${path}[${index}]`, depth);
     if (value !== item) (copy ??= packed.slice())[index] = value;
   }
@@ -500,7 +467,7 @@ function unpackRecord(
   for (const name of names) {
     if (name === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
     const item = packed[name];
-    if (isKnownPlain(item, depth)) continue;
+    if (isPlainLeaf(item)) continue;
     const value = unpackAt(item, `${path}.${name}`, depth);
     if (value === item) continue;
     copy ??= { ...packed };

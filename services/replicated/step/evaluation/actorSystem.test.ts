@@ -40,7 +40,7 @@ import { sendToInstance } from '../messages/sendToInstance.js';
 import { withActivityActors } from './actorSystem.js';
 import { HostedMachine } from './hostedMachine.js';
 import { stepDraft } from './instanceDraft.js';
-import { LargeStates } from './largeStates.js';
+import { LazySteps } from './lazySteps.js';
 
 const machineOf = (config: object, actors: object = {}) =>
   createMachine(config as never, { actors } as never);
@@ -682,7 +682,7 @@ it('a large state of an earlier version is migrated before its step', () => {
   const config = { context: { n: 0, text: 'x'.repeat(20_000) }, on: { go: { actions: counting } } };
   const instance = instanceOf(config);
   const versionCode = versionCodeOf(machineOf(config), 2, (old) => ({ ...old, context: { n: 7 } }));
-  const options = { ...instance.options(), largeStates: new LargeStates() };
+  const options = { ...instance.options(), lazySteps: new LazySteps() };
   expect(stepDraft(versionCode, instance.stored, { event: go }, options).state.context).toEqual({
     n: 8,
   });

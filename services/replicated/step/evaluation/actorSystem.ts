@@ -229,7 +229,7 @@ export class ActorSystem implements SystemHost {
 
   /** Returns the extension for one pass over the whole state. */
   #stateExtension(): Extension {
-    const { extension } = this.#references;
+    const extension = { ...this.#references.extension, isForState: true };
     const budget = budgetOf('a state', 'stateLengthMax');
     return this.#keepsValues ? keepingIdentity(extension, budget) : { ...extension, budget };
   }

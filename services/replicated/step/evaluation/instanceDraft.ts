@@ -21,7 +21,7 @@ import type {
 import type { StepContext } from '../../sandbox/stepContext.js';
 import { inactiveInstanceError } from '../failure.js';
 import { type VersionCode, versionedStateOf } from '../machineVersions.js';
-import { type EncodedResult, type LargeStates } from './largeStates.js';
+import type { EncodedResult, LazySteps } from './lazySteps.js';
 import type { StepSemantics } from './stepSemantics.js';
 
 export interface DraftOptions {
@@ -31,7 +31,7 @@ export interface DraftOptions {
   readonly finalKeptMs: (address: string) => number;
   /** The highest timer or activity number assigned so far, across all instances. */
   readonly lastNumber: number;
-  readonly largeStates?: LargeStates | undefined;
+  readonly lazySteps?: LazySteps | undefined;
   /** Throws if the group cannot apply what a step has emitted or replied. */
   readonly assertSupported?: (result: StepResult) => void;
 }
@@ -67,7 +67,7 @@ export function stepDraft(
   delivery: Delivery,
   options: DraftOptions,
 ): ComputedDraft {
-  const { stepContext, semantics, largeStates } = options;
+  const { stepContext, semantics, lazySteps } = options;
   const { address, text, timers, activities } = base;
   const { machine, key } = parseAddress(address);
   const hosted = versionCode.machines.get(machine);
@@ -78,16 +78,14 @@ export function stepDraft(
     const { recordsWork, countsInvocations, keepsValues } = semantics;
     return { key, state, timers, activities, recordsWork, countsInvocations, keepsValues };
   };
-  const isCached = text.length >= semantics.cachedLengthMin && base.release === versionCode.version;
-  let result: EncodedResult;
-  if (isCached && largeStates !== undefined) {
-    result = largeStates.step(address, text, semantics.keepsValues, (state) =>
-      runner.deliver(from(state), semantics.copy(delivery), stepContext),
-    );
-  } else {
-    const state = semantics.migrateForStep(versionCode, versionedStateOf(base), stepContext);
-    result = runner.deliver(from(state), semantics.copy(delivery), stepContext);
+  const run = (state: PackedState): StepResult =>
+    runner.deliver(from(state), semantics.copy(delivery), stepContext);
+  let result: EncodedResult | undefined;
+  if (lazySteps?.isLong(text) && semantics.mayBeLazy && base.release === versionCode.version) {
+    const kind = `${machine}/${Object(delivery.event).type}`;
+    result = lazySteps.tryStep({ kind, text, semantics, run });
   }
+  result ??= run(semantics.migrateForStep(versionCode, versionedStateOf(base), stepContext));
   semantics.assertStorable(result.state);
   if (result.mayBeMutated === true) {
     const next = encode(result, semantics);

@@ -10,7 +10,6 @@ import { type PackedState, unpackError } from '../../model/packing/packedState.j
 import { UnhandledActivityError } from '../../model/rejection.js';
 import {
   type Activity,
-  largeStateLengthMin,
   markedLengthMin,
   payloadDigestOf,
   type Timer,
@@ -46,8 +45,8 @@ export interface StepSemantics {
   readonly entersStates: boolean;
   /** Whether a deploy refuses new fields that an instance lacks, and timers that may shift. */
   readonly refusesGuesses: boolean;
-  /** The length from which a state is cached between steps. */
-  readonly cachedLengthMin: number;
+  /** Whether a step may parse only a part of its state (`lazySteps.ts`). */
+  readonly mayBeLazy: boolean;
   /** An action may mutate its event, and a step that is interrupted or discarded runs again. */
   readonly copy: (delivery: Delivery) => Delivery;
   /** Throws if the state that an event has led to must not be stored. */
@@ -70,7 +69,7 @@ export const currentSteps: StepSemantics = {
   keepsValues: true,
   entersStates: true,
   refusesGuesses: true,
-  cachedLengthMin: largeStateLengthMin,
+  mayBeLazy: true,
   copy: copyPacked,
   assertStorable(state) {
     if (state.status !== 'error') return;

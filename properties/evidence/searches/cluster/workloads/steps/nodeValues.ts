@@ -279,7 +279,7 @@ async function editTable({ connection, dice, below }: World): Promise<void> {
   let expected = createTable(input);
   await logic.start({ input });
   for (let round = 0; round < 18; round++) {
-    // A change in place or an error ends the sharing of a large state, so those come last.
+    // After an error, the next steps of a large state are not lazy, so errors come last.
     const isInPlace = round > 11 && dice.oneIn(2);
     const event = {
       type: 'edit',
