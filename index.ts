@@ -199,6 +199,7 @@ export type {
   StartResult,
 } from './services/replicated/client/replicatedLogic.js';
 export type { ResultOptions } from './services/replicated/client/resultCall.js';
+export type { UntilOption } from './services/replicated/client/untilReply.js';
 export type { Client, ListOptions, ListOptionsOf } from './services/replicated/clientTypes.js';
 export type { HistoryOptions } from './services/replicated/log/applying/historyRecorder.js';
 export type {

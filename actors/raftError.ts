@@ -36,6 +36,7 @@ export type RejectionReason =
   | 'missing'
   | 'unhandled'
   | 'idReused'
+  | 'noReply'
   | 'ended'
   | 'failed'
   | 'paused'

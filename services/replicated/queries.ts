@@ -17,6 +17,7 @@ import {
   usedKeyRejection,
 } from './model/state/instanceCommand.js';
 import type { ClaimsQuery } from './model/workerProtocol.js';
+import { type CallQuery, readCall, watchCall } from './reads/changes/callOutcomes.js';
 import { ChangeFeed, validateAfter } from './reads/changes/changeFeed.js';
 import type { Unsubscribe } from './reads/changes/watchable.js';
 import { type FeedQuery, FeedReads } from './reads/feeds/readFeed.js';
@@ -28,6 +29,7 @@ import type { UpgradeQuery } from './step/adapting/fitCheck.js';
 export type WireQuery = RequestOptions &
   (
     | InstanceQuery
+    | CallQuery
     | ScanQuery
     | FeedQuery
     | ClaimsQuery
@@ -39,6 +41,7 @@ export type WireQuery = RequestOptions &
 
 type Query =
   | { readonly kind: 'instance' | 'changes'; readonly request: InstanceQuery }
+  | { readonly kind: 'call'; readonly request: CallQuery }
   | { readonly kind: 'scan'; readonly request: ScanQuery }
   | { readonly kind: 'feed'; readonly request: FeedQuery }
   | { readonly kind: 'claims'; readonly request: ClaimsQuery }
@@ -50,6 +53,7 @@ function decodeQuery(request: WireQuery): Query {
   if ('upgrade' in request) return { kind: 'upgrade', request };
   if ('scan' in request) return { kind: 'scan', request };
   if ('feed' in request) return { kind: 'feed', request };
+  if ('callId' in request) return { kind: 'call', request };
   if ('claimsOf' in request) return { kind: 'claims', request };
   if ('inspect' in request)
     return request.inspect === 'workers' || request.inspect === 'deploy'
@@ -104,6 +108,7 @@ export class Queries {
     const query = decodeQuery(request);
     if (query.kind !== 'changes') replica.context.assertReadable();
     if (query.kind === 'feed') return this.feeds.watch(query.request, respond);
+    if (query.kind === 'call') return watchCall(replica.context, query.request, respond);
     if (query.kind === 'claims') return workerFeed.watch(query.request, respond);
     const log = query.kind === 'deploy' && this.#sources.getLog();
     if (log) return reportDeploy(log, () => replica.context.store, isReplaying, respond);
@@ -133,6 +138,8 @@ export class Queries {
           ? this.#changeFeed.readEnd(address, after)
           : this.#changeFeed.read(address, after, query.request.base);
       }
+      case 'call':
+        return readCall(views, query.request);
       case 'scan':
         return scanInstances(views, query.request);
       case 'feed':

@@ -201,6 +201,19 @@ export function beginSnapshotCheck(
 /** The fields of an instance that its new group assigns. */
 const groupFields = new Set(['number', 'version', 'digest', 'layout', 'claim']);
 
+/** A replacer for JSON. An open call names its timers by their positions, which a move keeps. */
+function withoutGroupFields(name: string, value: unknown): unknown {
+  if (groupFields.has(name)) return undefined;
+  const { calls, timers } = Object(value) as Partial<Instance>;
+  if (!Array.isArray(calls) || timers === undefined) return value;
+  const positionOf = (number: number): number => timers.findIndex((it) => it.number === number);
+  const moved = (value as Instance).calls!.map((it) => ({
+    ...it,
+    timers: it.timers.map(positionOf),
+  }));
+  return { ...(value as Instance), calls: moved };
+}
+
 /** Moves a copy of all shards into an empty store, in three ranges, and then drops them there. */
 export function checkMove(store: InstanceStore, dice: Dice): string | undefined {
   const [twin, shards] = [new InstanceStore(), { first: 0, last: shardCount - 1 }];
@@ -223,9 +236,7 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
     } while (from !== undefined);
   }
   const [actual, expected] = [twin, store].map((it) =>
-    JSON.parse(
-      JSON.stringify(dataOf(it), (name, value) => (groupFields.has(name) ? undefined : value)),
-    ),
+    JSON.parse(JSON.stringify(dataOf(it), withoutGroupFields)),
   );
   const size = {
     keys: twin.instanceCount,

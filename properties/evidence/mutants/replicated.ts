@@ -199,6 +199,12 @@ const clusterMutants: readonly Mutant[] = [
     ['model/state/ids/receiptRecord.ts', ' && sizeOf(it) === 1', ''],
   ),
   mutant(
+    'reply-of-another-call',
+    'The oldest open call gets the reply of any later step.',
+    ['Waiting Calls Get Their Own Replies'],
+    ['log/applying/openCalls.ts', 'call[kind].includes(number)', 'true'],
+  ),
+  mutant(
     'reply-not-logged',
     'The log lacks the reply of a step that changes its instance.',
     ['Replies Reach Their Callers'],

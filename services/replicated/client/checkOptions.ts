@@ -31,8 +31,9 @@ const start: KnownOptions<CallOptions & { input: unknown; id: unknown }> = {
   id: true,
   ...call,
 };
-const execute: KnownOptions<CallOptions & EventOptions & { id: unknown }> = {
+const execute: KnownOptions<CallOptions & EventOptions & { id: unknown; until: unknown }> = {
   id: true,
+  until: true,
   create: true,
   snapshot: true,
   rejectUnhandled: true,

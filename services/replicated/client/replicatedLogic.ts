@@ -100,6 +100,7 @@ import { repairDeadLetters } from './repairDeadLetters.js';
 import { ResultCalls, type ResultOptions } from './resultCall.js';
 import { endedError, sendRequest } from './sendRequest.js';
 import { storeMigration } from './storeMigration.js';
+import { sendUntilReply, type UntilOption } from './untilReply.js';
 import { waitForEnd } from './waitForEnd.js';
 
 export interface ExecuteOptions<Id extends string | undefined = string | undefined>
@@ -172,7 +173,7 @@ export interface ReplicatedLogic<
     Id extends string | undefined = undefined,
   >(
     event: EventFromLogic<M> & OfType<Type>,
-    options?: ExecuteOptions<Id> & EventOptions<HasSnapshot>,
+    options?: ExecuteOptions<Id> & EventOptions<HasSnapshot> & UntilOption,
   ): Promise<
     ExecuteResult<
       M,
@@ -397,17 +398,23 @@ class InstanceProxy {
     return { index, snapshot, created };
   }
 
-  async #execute(event: EventObject, options?: ExecuteOptions & EventOptions) {
+  async #execute(event: EventObject, options?: ExecuteOptions & EventOptions & UntilOption) {
     checkCallOptions('execute', options);
     const packed = copyPacked(pack(event, 'event'));
     const fields = eventFieldsOf(options);
-    if (options?.id === undefined && fields.start === undefined && !fields.omitsState) {
+    const isPlain = options?.id === undefined && options?.until === undefined;
+    if (isPlain && fields.start === undefined && !fields.omitsState) {
       const command = this.#eventCommand(packed, { ...activeTrace(), ...fields });
       const result = await this.#submit<InstanceResult>(command, options);
       const { index, handled } = result;
       return withReply({ index, snapshot: this.#snapshotAfter(result), handled }, result);
     }
-    const result = await this.#executeSend({ events: [packed], ...fields }, options!);
+    const send = (more?: Pick<SendCommand, 'start'>): Promise<SendResult> =>
+      this.#executeSend({ events: [packed], ...fields, ...more }, options!);
+    const [{ connection }, clock] = [this.#options, this.#clock];
+    const result = await (options!.until === undefined
+      ? send()
+      : sendUntilReply({ ...this.#instanceQuery(), connection, clock, fields, send }, options!));
     // `outcomes` is empty if a `start` has used the same id below feature level 9.
     const [outcome = { handled: false }] = result.outcomes;
     if ('error' in outcome) throw decodeRejection(outcome);

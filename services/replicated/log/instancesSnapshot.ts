@@ -324,6 +324,7 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
     failure,
     pause,
     parent,
+    calls,
     layout,
   } = metadata as Partial<Instance>;
   const isInstance = typeof address === 'string' && isCount(version) && isCount(machinesVersion);
@@ -332,7 +333,8 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
     !isInstance ||
     !hasTimersAndActivities({ timers, activities }) ||
     (hasFailed && !hasTimersAndActivities(failure)) ||
-    (pause !== undefined && !Array.isArray(pause?.inbox))
+    (pause !== undefined && !Array.isArray(pause?.inbox)) ||
+    (calls !== undefined && !Array.isArray(calls))
   ) {
     throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
   }
@@ -345,6 +347,7 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
     activities,
     pause,
     parent,
+    calls,
     layout,
   };
   return hasFailed ? { ...fields, failure, reason: reason as Packed } : fields;

@@ -7,7 +7,8 @@ import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { Rejection } from './rejection.js';
 import type { Activity, Instance, InstanceFailure, Timer } from './state/instance.js';
-import { type TextEdit } from './state/patchedText.js';
+import type { Caller } from './state/openCall.js';
+import type { TextEdit } from './state/patchedText.js';
 import type { StateHead } from './state/stateText.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
@@ -19,8 +20,13 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry' | 'declined'> 
   readonly fallbacks?: readonly number[] | undefined;
   /** The version of the machines that has made the event. Default: that of the instance. */
   readonly from?: number | undefined;
-  /** Set for a client's event or an ask, whose step may reply. A call `withId` stores that. */
-  readonly call?: 'plain' | 'withId';
+  /**
+   * Set if the step may reply: to a client's event, an ask, or the `open` call that owns its cause.
+   * Only a `plain` call does not store the reply.
+   */
+  readonly call?: 'plain' | 'withId' | 'open';
+  /** Set for a client's event whose caller waits for the reply of a later step too. */
+  readonly opens?: Caller | undefined;
   /** Whether the event must match its schema. Default: true for a call. */
   readonly needsCheck?: boolean;
   /** Set for a client's event that must have no effect unless a transition takes it. */

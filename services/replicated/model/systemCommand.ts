@@ -16,6 +16,7 @@ import type { FeedSettings } from './state/feeds.js';
 import type { ExpireIdsCommand } from './state/ids/receipts.js';
 import { isCount, type RateCharge } from './state/instance.js';
 import {
+  awaitsReply,
   type BatchCommand,
   commandLimits,
   invalidStartReason,
@@ -428,6 +429,7 @@ function validateSend(command: SendCommand): SendCommand {
   if (start === undefined || start === false || (typeof start === 'object' && start !== null))
     return command;
   if (rejectsUnhandled(start) && events.length === 1) return command;
+  if (awaitsReply(start) && events.length === 1 && id !== undefined) return command;
   throw new Rejection('invalid', invalidStartReason);
 }
 

@@ -54,7 +54,15 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['children', creditSituations],
     ['children', askSituations],
-    ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],
+    [
+      'replies',
+      [
+        'an id served a start and an event',
+        'an unhandled event was rejected',
+        'a waiting call got its reply',
+        'a waiting call was replaced',
+      ],
+    ],
     ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
     [
       'recipeEvents',

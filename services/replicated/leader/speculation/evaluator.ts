@@ -318,9 +318,10 @@ export class Evaluator implements StepRunner {
       return draft;
     }
     const { store } = host.view.context;
-    const hasId = (step as MachineStep).delivery?.call === 'withId';
+    const call = (step as MachineStep).delivery?.call;
+    const hasId = call === 'withId';
     host.memoryGuard.assertFits(draft, base, host.view.context, hasId);
-    if (draft.replyJson !== undefined && hasId)
+    if (draft.replyJson !== undefined && (hasId || call === 'open'))
       host.memoryGuard.reserveReply(address, draft.replyJson, store);
     if (draft.lastNumber === lastNumber) return draft;
     const entry = { index: upcoming.index, term: upcoming.term, at: upcoming.stampMs };

@@ -244,8 +244,9 @@ export class MemoryGuard {
     }
     if (reserveUsed > 1 && outputBytes > 0 && this.awaitsParent(address, store)) return false;
     const isNew = textIn(base) === '';
-    // A draft lacks the link to a parent, which no step changes.
-    const next = stored?.parent === undefined ? draft : copyWith(draft, { parent: stored.parent });
+    // A draft lacks the link to a parent and the open calls.
+    const { parent, calls } = stored ?? {};
+    const next = (parent ?? calls) === undefined ? draft : copyWith(draft, { parent, calls });
     const growth = sizeOf(next) - sizeOf(stored ?? base) + (chargesId ? bytesPerReceipt : 0);
     const message = cause === 'message' ? source.message : undefined;
     const isChildOutcome = message?.link?.kind === 'outcome';

@@ -190,7 +190,7 @@ export class ActivityCommands {
     const claim = { ...pending.activity.claim!, reports };
     const counted = replaceActivity(context.store, pending, { ...pending.activity, claim });
     const { instance, activity } = counted;
-    const source = { number: instance.version, cause: 'activity' } as const;
+    const source = { number: instance.version, actor: activity.actor, cause: 'activity' } as const;
     const delivery =
       kind === 'delivery'
         ? (value as unknown as Delivery)

@@ -19,6 +19,7 @@ import { truncateErrors } from '../../model/state/ids/receipts.js';
 import { combineReceipts, receiptFor } from '../../model/state/ids/sharedReceipts.js';
 import { addressOf } from '../../model/state/instance.js';
 import {
+  awaitsReply,
   type BatchCommand,
   type BatchResult,
   commandLimits,
@@ -174,6 +175,7 @@ export class ClientEvents {
     }
     const call = id === undefined ? 'plain' : 'withId';
     const isStrict = rejectsUnhandled(start) || this.isStrict(command);
+    const opens = awaitsReply(start) ? { id: id!, index, digest } : undefined;
     let draft: Draft | undefined;
     for (const [position, event] of events.entries()) {
       if (position < outcomes.length) continue;
@@ -186,7 +188,7 @@ export class ClientEvents {
             : new Rejection('missing', `${address} does not exist, and the call has create: false`);
         draft = steps.applyEvent(
           address,
-          { event, from, call, rejectsUnhandled: isStrict },
+          { event, from, call, rejectsUnhandled: isStrict, opens },
           seedOf(index, `${position} ${address}`),
         );
         const { handled, replyJson } = draft;
@@ -202,6 +204,8 @@ export class ClientEvents {
         if (this.endsBatch(command, thrown)) break;
       }
     }
+    const open = opens && this.parts.writer.calls.receiptOf(address, opens.id);
+    if (open) return { index, outcomes: open.outcomes, ...this.#currentView(command, address) };
     // Without an admitted step, a rejection that the id would remember needs the memory itself.
     if (leavesIdToStep && !draft && outcomes.some((it) => 'error' in it && this.isFinal(it)))
       this.receipts.reserve(logTimeMs);
@@ -329,6 +333,8 @@ export class ClientEvents {
   /** An ignored event has not used up its id for a strict call, or if its chart did not know it. */
   protected receiptOf(command: SendCommand, address: string): Receipt | undefined {
     if (command.id === undefined) return undefined;
+    const open = this.parts.writer.calls.receiptOf(address, command.id);
+    if (open !== undefined && command.events.length > 0) return open;
     const stored = this.parts.context.store.receipts.get(address, command.id);
     const receipt = stored && this.sharesIds ? receiptFor(command, stored) : stored;
     if (receipt !== undefined && this.isStrict(command) && wasIgnored(receipt)) return undefined;

@@ -23,6 +23,7 @@ import { noActor } from '../../step/failure.js';
 import { Backpressure, type MachineStep, type Step, StepTimeout } from '../../step/stepRunner.js';
 import type { EntryContext } from './entryContext.js';
 import type { InstanceWriter, WriterParts } from './instanceWriter.js';
+import { ownerOf } from './openCalls.js';
 
 export interface StepsParts extends WriterParts {
   readonly writer: InstanceWriter;
@@ -32,6 +33,8 @@ interface EventSource {
   /** The number of the timer or activity. It seeds the step's random number generator. */
   readonly number: number;
   readonly activity?: Activity;
+  /** The actor number of the activity that has sent the event, unless that is its receiver. */
+  readonly actor?: number | undefined;
   readonly cause: HistoryCause;
   /** The name of the activity whose progress the event is. */
   readonly sender?: string;
@@ -111,6 +114,8 @@ export class InstanceSteps {
         throw new Rejection('unhandled', `${problem}; ${remedy}`);
       }
       writer.store(draft);
+      if (delivery.opens !== undefined && draft.replyJson === undefined)
+        writer.calls.open(delivery.opens, initial ?? instance!);
     } catch (thrown) {
       if (thrown instanceof Rejection && thrown.reason === 'unhandled') throw thrown;
       if (instance === undefined && isNotCreated(thrown)) {
@@ -138,12 +143,18 @@ export class InstanceSteps {
     let { onAdmitted } = source;
     try {
       if (source.error !== undefined) throw source.error;
-      const step = this.stepOf(instance, delivery, seedOf(-number, address));
+      const call =
+        cause === 'timer'
+          ? ownerOf(instance, 'timers', number)
+          : ownerOf(instance, 'actors', source.actor ?? delivery.to);
+      const input: Delivery =
+        call === undefined ? delivery : { needsCheck: false, ...delivery, call: 'open' };
+      const step = this.stepOf(instance, input, seedOf(-number, address));
       const draft = this.context.runner.runStep(step, this.context.code.compute) as Draft;
       onAdmitted?.(draft);
       onAdmitted = undefined;
       if (!draft.isChanged) writer.update(instance);
-      writer.store(draft);
+      writer.store(draft, call && { call, base: instance, replyJson: draft.replyJson });
       writer.trace(address, cause, event, draft);
       const { sender } = source;
       const isProgress =

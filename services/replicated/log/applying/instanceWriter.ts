@@ -18,6 +18,7 @@ import type { DeadLetters } from './deadLetters.js';
 import type { EntryContext } from './entryContext.js';
 import type { RecordedStep } from './historyRecorder.js';
 import type { Inbox, InboxParts } from './inbox.js';
+import { OpenCalls, type OwnedStep } from './openCalls.js';
 import type { OutgoingMessages } from './outgoingMessages.js';
 
 export interface WriterParts extends InboxParts {
@@ -26,12 +27,14 @@ export interface WriterParts extends InboxParts {
 }
 
 export class InstanceWriter {
+  readonly calls: OpenCalls;
   protected readonly context: EntryContext;
   readonly #outgoing: OutgoingMessages;
   readonly #inbox: Inbox;
   readonly #deadLetters: DeadLetters;
 
   constructor({ context, outgoing, inbox, deadLetters }: WriterParts) {
+    this.calls = new OpenCalls(context);
     this.#deadLetters = deadLetters;
     this.#inbox = inbox;
     this.context = context;
@@ -39,8 +42,10 @@ export class InstanceWriter {
   }
 
   /** Stores a draft if it changes anything, and passes on the effects that the step requested. */
-  store(draft: Draft): void {
-    if (draft.isChanged) this.#storeChange(draft);
+  store(draft: Draft, step?: OwnedStep): void {
+    const changed = draft.isChanged ? this.#storeChange(draft) : undefined;
+    if (step !== undefined || changed?.calls !== undefined)
+      this.calls.review(this.context.store.get(draft.address)!, step);
     if (draft.effects.length + draft.activityEvents.length > 0)
       this.context.observer?.onSideEffects(draft);
   }
@@ -48,7 +53,8 @@ export class InstanceWriter {
   /** Stores an instance that has gained no timer and no activity. */
   update(instance: Instance): Instance {
     const { store } = this.context;
-    return store.change(copyWith(instance, { lastNumber: store.lastNumber }));
+    const stored = store.change(copyWith(instance, { lastNumber: store.lastNumber }));
+    return stored.failure && stored.calls ? this.calls.review(stored) : stored;
   }
 
   fail(instance: Instance, cause: FailureCause): Instance {
@@ -74,6 +80,7 @@ export class InstanceWriter {
       });
     }
     store.remove(instance);
+    if (instance.calls !== undefined) this.calls.onRemoval(instance);
     store.feeds?.onRemoval(instance, isFinal ? cause : 'forgotten');
     this.#outgoing.declineFailedEvent(instance);
     this.#inbox.discard(instance);
@@ -126,7 +133,7 @@ export class InstanceWriter {
     if (store.get(address) !== undefined) this.record(address, cause, { event, error });
   }
 
-  #storeChange(draft: Draft): void {
+  #storeChange(draft: Draft): Instance {
     const { address, timers, lastNumber, failure, reason } = draft;
     const text = textIn(draft);
     const { store, trace } = this.context;
@@ -158,6 +165,7 @@ export class InstanceWriter {
       reason,
       pause,
       parent,
+      calls: before?.calls,
       lastNumber,
       release: machinesVersion,
       layout,
@@ -167,6 +175,7 @@ export class InstanceWriter {
     if (hasOutcome) this.#outgoing.reportEnd(instance);
     const delta = store.isSpeculative ? undefined : deltaOf(before, instance, draft.edit);
     this.notify({ address, version: instance.version, previous, text, emitted, delta });
+    return instance;
   }
 }
 

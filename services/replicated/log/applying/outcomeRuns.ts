@@ -65,6 +65,8 @@ export class OutcomeRuns {
     const before = statusAndValueOf(parent);
     const needsConversion = (messages[0]!.release ?? Infinity) < store.machinesVersion;
     if (before.status !== 'active' || needsConversion) return 0;
+    // Each outcome may reply to another open call.
+    if (parent.calls !== undefined) return 0;
     const byLink = new Map(actors.map((actor) => [actor.link!.id, actor]));
     const lateIndex = messages.findIndex(({ link }) => !byLink.has(link!.id));
     const length = lateIndex < 0 ? messages.length : lateIndex;

@@ -33,8 +33,9 @@ class Level8OutgoingMessages extends level9Semantics.OutgoingMessages {
 }
 
 class Level8Events extends level9Semantics.ClientEvents {
-  override assertSupported({ start }: SendCommand): void {
-    if (rejectsUnhandled(start)) throw new Rejection('invalid', invalidStartReason);
+  override assertSupported(command: SendCommand): void {
+    super.assertSupported(command);
+    if (rejectsUnhandled(command.start)) throw new Rejection('invalid', invalidStartReason);
   }
 
   protected override get sharesIds(): boolean {

@@ -17,7 +17,13 @@
 import type { InstanceSummary } from '../../../platform/operations/admin/actorAdmin.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import { plainDataExtension } from '../../model/packing/packExtensions.js';
+import { Rejection } from '../../model/rejection.js';
 import type { Activity, Instance, Message } from '../../model/state/instance.js';
+import {
+  awaitsReply,
+  invalidStartReason,
+  type SendCommand,
+} from '../../model/state/instanceCommand.js';
 import type { Draft } from '../../model/stepResult.js';
 import type { RepairCommand, SettleCommand } from '../../model/systemCommand.js';
 import { missingReason } from '../../reads/listing/instanceSummary.js';
@@ -74,6 +80,10 @@ class Level9Delivery extends MessageDelivery {
 }
 
 class Level9Events extends ClientEvents {
+  override assertSupported({ start }: SendCommand): void {
+    if (awaitsReply(start)) throw new Rejection('invalid', invalidStartReason);
+  }
+
   /** An input that cannot be decoded is rejected without a step. */
   protected override inputOf(packed: Packed, from: number): MachineStep['input'] {
     return { value: super.inputOf(packed, from)!.value, from };

@@ -310,7 +310,10 @@ function renumberInstance(instance: Omit<Instance, 'digest'>, previousNumber: nu
   });
   const failure = instance.failure && { ...instance.failure, ...renumber(instance.failure) };
   const { timers, activities } = renumber(instance);
-  return { ...instance, timers, activities, failure, lastNumber };
+  const renumbered = (old: readonly number[]): number[] =>
+    timers.filter((_, n) => old.includes(instance.timers[n]!.number)).map(({ number }) => number);
+  const calls = instance.calls?.map((call) => ({ ...call, timers: renumbered(call.timers) }));
+  return { ...instance, calls, timers, activities, failure, lastNumber };
 }
 
 export function dropShards(store: InstanceStore, { first, last }: Shards): void {

@@ -41,7 +41,7 @@ export class IdleInstance implements Instance {
   };
 
   constructor(instance: Instance, stored: StoredText, label: string) {
-    const { failure, reason, pause, parent } = instance;
+    const { failure, reason, pause, parent, calls } = instance;
     this.address = instance.address;
     this.version = instance.version;
     this.timers = instance.timers;
@@ -55,6 +55,7 @@ export class IdleInstance implements Instance {
     if (failure !== undefined || pause !== undefined)
       Object.assign(this, { failure, reason, pause });
     if (parent !== undefined) Object.assign(this, { parent });
+    if (calls !== undefined) Object.assign(this, { calls });
   }
 
   get stored(): StoredText {

@@ -9,6 +9,7 @@ import type {
 } from '../../../platform/operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
 import type { Link } from '../packing/packedState.js';
+import type { OpenCall } from './openCall.js';
 import { type StateText, textIn, withText } from './patchedText.js';
 
 /** A timer that sends a delayed event, or removes a finished instance. */
@@ -250,6 +251,8 @@ export interface Instance {
   readonly pause?: Pause | undefined;
   /** Set if another instance has invoked this one. */
   readonly parent?: ParentLink | undefined;
+  /** The calls that wait for a reply, if there are any. It needs feature level 10. */
+  readonly calls?: readonly OpenCall[] | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
   /** The layout of the chart that the instance follows; see `storedCharts.ts`. */
@@ -368,6 +371,7 @@ class PlainInstance implements Instance {
   declare readonly digest: StateDigest;
   declare readonly layout?: string;
   declare readonly parent?: ParentLink;
+  declare readonly calls?: readonly OpenCall[];
   readonly #textHash: string | undefined;
 
   static textHashOf(instance: Instance): string | undefined {
@@ -386,6 +390,7 @@ class PlainInstance implements Instance {
     this.digest = digest;
     if (fields.layout !== undefined) this.layout = fields.layout;
     if (fields.parent !== undefined) this.parent = fields.parent;
+    if (fields.calls !== undefined) this.calls = fields.calls;
   }
 }
 
@@ -423,10 +428,11 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
     failure,
     pause,
     parent,
+    calls,
     release: machinesVersion,
     layout,
   } = instance;
-  const isOriginal = machinesVersion === 1 && layout === undefined;
+  const isOriginal = machinesVersion === 1 && layout === undefined && calls === undefined;
   if (isOriginal && timers.length + activities.length === 0 && !failure && !pause && !parent) {
     return `[${JSON.stringify(address)},${revision}]`;
   }
@@ -439,6 +445,7 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
     failure,
     pause,
     parent,
+    calls,
   };
   const metadataJson = `,${JSON.stringify(metadata)}`;
   return `[${JSON.stringify(address)},${revision}${metadataJson}]`;

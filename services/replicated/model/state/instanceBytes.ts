@@ -58,12 +58,14 @@ function recordBytesOf({
   failure,
   pause,
   parent,
+  calls,
 }: SizedInstance): number {
   let bytes = instanceOverheadBytes + address.length;
   for (const timer of timers) bytes += itemBytesOf(timer);
   for (const activity of activities) bytes += itemBytesOf(activity);
   if (failure !== undefined) bytes += itemBytes + jsonBytesOf(failure);
   if (parent !== undefined) bytes += linkBytes + parent.address.length;
+  if (calls !== undefined) bytes += itemBytes * calls.length + jsonBytesOf(calls);
   return bytes + inboxBytesOf(pause);
 }
 

@@ -46,7 +46,7 @@ export interface SendCommand extends SenderVersion {
    * the events to create it. The options of `execute` are values of this field, because earlier
    * releases reject a value that they do not know, but would ignore a new field.
    */
-  readonly start?: { readonly input?: Packed } | false | StrictStart;
+  readonly start?: { readonly input?: Packed } | false | StrictStart | ReplyStart;
   /** Like {@link InstanceCommand.strict}. */
   readonly strict?: true;
   /** Leaves the state out of the result. It is ignored below feature level 7. */
@@ -73,8 +73,18 @@ export function rejectsUnhandled(start: unknown): start is StrictStart {
   return start === 'strict' || start === 'strictExisting';
 }
 
+/**
+ * The values of `start` with which a command's only event may open a call; see `openCall.ts`.
+ * `replyExisting` also forbids the event to create the instance. They need an id, and level 10.
+ */
+export type ReplyStart = 'reply' | 'replyExisting';
+
+export function awaitsReply(start: unknown): start is ReplyStart {
+  return start === 'reply' || start === 'replyExisting';
+}
+
 export function forbidsCreation(start: SendCommand['start']): boolean {
-  return start === false || start === 'strictExisting';
+  return start === false || start === 'strictExisting' || start === 'replyExisting';
 }
 
 /** Carries events for several instances. It needs feature level 4. */
@@ -126,7 +136,16 @@ export interface RequestOptions {
   readonly why?: true;
 }
 
-export type EventOutcome = { readonly handled: boolean; readonly replyJson?: string } | Rejected;
+export interface AppliedOutcome {
+  readonly handled: boolean;
+  readonly replyJson?: string;
+  /** Set while the call waits for the reply of a later step. */
+  readonly isOpen?: true;
+  /** What has happened to the instance, if that has closed such a call without a reply. */
+  readonly end?: 'ended' | 'failed' | 'removed';
+}
+
+export type EventOutcome = AppliedOutcome | Rejected;
 
 export interface SendResult extends VersionTag {
   /** The log index of the command. For a duplicate, this is the index of the original command. */

@@ -582,6 +582,7 @@ export class InstanceStore {
       reason,
       pause,
       parent: next.parent,
+      calls: next.calls,
       release: machinesVersion,
       layout,
     };
@@ -589,6 +590,7 @@ export class InstanceStore {
       known?.version === revision &&
       known.release === machinesVersion &&
       known.pause === pause &&
+      known.calls === next.calls &&
       known.parent === next.parent;
     const instance = isKnown ? known : createInstance(fields);
     this.put(instance);

@@ -59,8 +59,9 @@ type ReplyValue<E> =
  * characters of JSON. A call that repeats an `id` gets the same reply. {@link WithReply} declares
  * its type.
  *
- * The first reply of a step counts, also that of a child actor. A step without a caller, such as
- * that of a timer, drops its reply. Outside a cluster, the action emits
+ * The first reply of a step counts, also that of a child actor. The step of a timer or an
+ * invocation replies to the call that has started it, if that call has `until: 'reply'`. A step
+ * without a caller drops its reply. Outside a cluster, the action emits
  * `{ type: 'xstate.replicated.reply', value }`.
  *
  * @example

@@ -237,6 +237,8 @@ export class WebProxy {
 
   async #execute(event: EventObject, { id, ...options }: WebExecuteOptions & EventOptions = {}) {
     checkCallOptions('execute', options);
+    if (Reflect.get(options, 'until') !== undefined)
+      throw new TypeError("a page cannot pass until: 'reply'; make that call in your server");
     const submission = { events: [packCopy(event, 'event')], id, ...eventFieldsOf(options) };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
     const [outcome = { handled: false }] = result.outcomes;

@@ -8,6 +8,7 @@ import { observe } from '../../../../../../services/replicated/testSupport/virtu
 import type { Dice } from '../../../../../../testSupport/runs/dice.js';
 import { checkEqual } from '../../../../../../testSupport/runs/programChecks.js';
 import type { Workload, World } from '../../world.js';
+import { awaitTeller, teller } from './laterReplies.js';
 
 const creationLaw = 'Only Allowed Calls Create Instances';
 
@@ -39,7 +40,7 @@ const kiosk = createMachine({
   },
 });
 
-type Kiosks = Replicated<{ kiosk: typeof kiosk }>;
+type Kiosks = Replicated<{ kiosk: typeof kiosk; teller: typeof teller }>;
 
 const callTypes = ['take', 'peek', 'ask', 'nod', 'shrug', 'start', 'forget'] as const;
 
@@ -196,7 +197,7 @@ async function echoAtLimit(world: World, machines: Kiosks, lengthMax: number): P
 
 export function replyWorkload(dice: Dice): Workload {
   const plan = drawReplyPlan(dice);
-  const machines = replicate({ kiosk }, { create: { kiosk: plan.creates } });
+  const machines = replicate({ kiosk, teller }, { create: { kiosk: plan.creates } });
   const replyLengthMax = dice.pick([80, 1_000]);
   const run = async (world: World): Promise<void> => {
     await Promise.all([
@@ -207,6 +208,9 @@ export function replyWorkload(dice: Dice): Workload {
   return {
     code: () => machines,
     limits: { replyLengthMax },
-    programs: { 'Replies Reach Their Callers': run },
+    programs: {
+      'Replies Reach Their Callers': run,
+      'Waiting Calls Get Their Own Replies': (world) => awaitTeller(world, machines),
+    },
   };
 }
