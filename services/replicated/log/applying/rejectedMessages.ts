@@ -188,7 +188,8 @@ export class RejectedMessages {
   #decline({ link }: Message, bounce: Bounce, declined: Message | undefined): void {
     const { outgoing, deadLetters } = this.parts;
     if (declined !== undefined) return outgoing.push(declined);
-    const reason = link?.kind === 'outcome' ? 'lateOutput' : bounce.reason;
+    const refusal = bounce.reason === 'invalid' ? 'threw' : bounce.reason;
+    const reason = link?.kind === 'outcome' ? 'lateOutput' : refusal;
     deadLetters.countDropped(addressOf(bounce.machine, bounce.key), bounce.event, reason);
   }
 

@@ -78,14 +78,18 @@ export function stepDraft(
     const { recordsWork, countsInvocations, keepsValues } = semantics;
     return { key, state, timers, activities, recordsWork, countsInvocations, keepsValues };
   };
-  const run = (state: PackedState): StepResult =>
-    runner.deliver(from(state), semantics.copy(delivery), stepContext);
   let result: EncodedResult | undefined;
   if (lazySteps?.isLong(text) && semantics.mayBeLazy && base.release === versionCode.version) {
     const kind = `${machine}/${Object(delivery.event).type}`;
+    const run = (state: PackedState): StepResult =>
+      runner.deliver(from(state), semantics.copy(delivery), stepContext);
     result = lazySteps.tryStep({ kind, text, semantics, run });
   }
-  result ??= run(semantics.migrateForStep(versionCode, versionedStateOf(base), stepContext));
+  result ??= runner.deliver(
+    from(semantics.migrateForStep(versionCode, versionedStateOf(base), stepContext)),
+    semantics.copy(delivery),
+    stepContext,
+  );
   semantics.assertStorable(result.state);
   if (result.mayBeMutated === true) {
     const next = encode(result, semantics);
