@@ -76,7 +76,8 @@ describe('a wrapper without `lookAhead`', () => {
 
   it('keeps its server from starting', async () => {
     const stateMachine = (id: string) => {
-      const { lookAhead: _, ...members } = boundMembers(machines(id));
+      const members = { ...boundMembers(machines(id)) };
+Reflect.deleteProperty(members, 'lookAhead');
       return members;
     };
     const started = createCluster({ servers: 1, stateMachine });

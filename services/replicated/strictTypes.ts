@@ -77,7 +77,7 @@ type Accepts<Input, Given> = Given extends Input ? true : false;
 
 /** The logic of an instance whose machine has no function in the option `input` of `replicate`. */
 export type LogicOf<M extends AnyStateMachine, S extends Snapshot<unknown> = SnapshotFrom<M>> =
-  true extends Accepts<InputFrom<M>, { key: string } | Record<never, never> | undefined>
+  true extends Accepts<InputFrom<M>, { key: string } | { key?: never } | undefined>
     ? ReplicatedLogic<M, S>
     : LogicWithInput<M, S>;
 

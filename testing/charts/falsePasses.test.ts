@@ -289,7 +289,7 @@ describe.each([
 
   it('leaves a test undecided that settles only the latest request itself', async () => {
     const sut = () => {
-      let settle = { resolve(_: unknown) {}, reject() {} };
+      let settle = { resolve(_output: unknown) {}, reject() {} };
       const system = box()({
         request: () => new Promise<any>((resolve, reject) => (settle = { resolve, reject })),
       });

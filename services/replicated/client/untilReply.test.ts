@@ -3,6 +3,7 @@ import { assign, createMachine, fromCallback, fromPromise, raise } from 'xstate'
 import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
 import { slow } from '../../../testSupport/sampling.js';
 import { replicate } from '../replicate.js';
+import { at } from '../step/deadline.js';
 import { ask } from '../step/messages/ask.js';
 import { instance } from '../step/messages/instanceLogic.js';
 import { reply, type WithReply } from '../step/messages/reply.js';
@@ -73,7 +74,7 @@ function start(servers = 1) {
   onTestFinished(() => cluster.stop());
   const logic = machines.actor(cluster, 'booking', 'k') as any;
   const begin = (type: string, id: string, fields = {}, more = {}): Promise<any> =>
-    logic.execute({ type, ...fields }, { id, until: 'reply', ...more }).catch((it: unknown) => it);
+    logic.execute({ type, ...fields }, { id, until: 'reply', timeoutMs: Infinity, ...more }).catch((it: unknown) => it);
   const call: typeof begin = (...args) => cluster.settled(begin(...args));
   return { cluster, logic, begin, call };
 }
@@ -167,4 +168,38 @@ it('is rejected at feature level 9, without effect', slow, async () => {
   expectTypeOf<Awaited<typeof result>['reply']>().toEqualTypeOf<number | undefined>();
   await expect(deployment.settle(result)).rejects.toMatchObject({ reason: 'unsupported' });
   expect(await deployment.settle(logic.exists())).toBe(false);
+});
+
+it('a deadline that another call moves replies to the call that started it', slow, async () => {
+  const setEnd = assign(({ event }: any) => ({ endMs: event.endMs }));
+  const held = {
+    on: { extend: { actions: setEnd } },
+    after: { end: { target: 'idle', actions: reply(() => Date.now()) } },
+  };
+  const idle = { on: { hold: { target: 'held', actions: setEnd } } };
+  const hold = createMachine({ context: {}, initial: 'idle', states: { idle, held } } as never, {
+    delays: { end: at(({ context }: any) => context.endMs) },
+  } as never);
+  const cluster = createTestCluster({ servers: 1, stateMachine: replicate({ hold }) });
+  onTestFinished(() => cluster.stop());
+  const call = (type: string, endMs: number): Promise<any> =>
+    (cluster.actor('hold', 'k') as any)
+      .execute({ type, endMs }, { id: type, until: 'reply' })
+      .catch((it: unknown) => it);
+  const endMs = cluster.clock.wallMs() + 20_000;
+  const first = call('hold', endMs);
+  await cluster.advance(5_000);
+  expect(await cluster.settled(call('extend', endMs + 9_000))).toMatchObject({ reason: 'noReply' });
+  await cluster.advance(40_000);
+  expect((await first).reply).toBeGreaterThanOrEqual(endMs + 9_000);
+});
+
+it('gives up after a minute by default, and the call stays open', slow, async () => {
+  const { cluster, begin } = start();
+  const first = begin('peekTomorrow', 'a', {}, { timeoutMs: undefined });
+  await cluster.advance(61_000);
+  expect(await first).toMatchObject({ code: 'RAFT_TIMEOUT', outcome: 'unknown' });
+  const again = begin('peekTomorrow', 'a');
+  await cluster.advance(dayMs);
+  expect(await again).toMatchObject({ reply: 'peeked' });
 });

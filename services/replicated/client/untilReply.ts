@@ -25,7 +25,7 @@ export interface UntilOption {
   /**
    * With `'reply'`, the call waits for the first `reply` of its own step, or of the timers and
    * invocations that it starts, directly or through their steps. It is rejected as `noReply` if
-   * they end without one. It needs an `id`, and the wait has no time limit by default.
+   * they end without one. It needs an `id`, and waits for a minute unless it has `timeoutMs`.
    */
   readonly until?: 'reply' | undefined;
 }
@@ -36,6 +36,9 @@ export interface ReplyWait extends Pick<InstanceQuery, 'machine' | 'key'> {
   readonly fields: EventFields;
   readonly send: (fields: Pick<SendCommand, 'start'>) => Promise<SendResult>;
 }
+
+/** A chart that forgets to reply may keep a call open for weeks, by its later timers. */
+const timeoutMsDefault = 60_000;
 
 const causes = {
   ended: 'has ended',
@@ -53,7 +56,7 @@ export async function sendUntilReply(
   if (id === undefined)
     throw new TypeError("until: 'reply' needs an id, under which the servers keep the reply");
   const { machine, key, clock, fields } = wait;
-  const deadline = new Deadline(clock, options);
+  const deadline = new Deadline(clock, { ...options, timeoutMs: options.timeoutMs ?? timeoutMsDefault });
   const mayCreate = fields.start !== false && fields.start !== 'strictExisting';
   let result = await wait.send({ start: mayCreate ? 'reply' : 'replyExisting' }).catch(explain);
   if (isOpen(result.outcomes[0])) {
@@ -98,7 +101,7 @@ async function waitWithin(
     controller.abort(error);
     if (!(error instanceof RaftError)) throw error;
     // The event has been applied, so no error may say `notDone`.
-    const message = `${error.message}; repeat the call under its id to get the reply`;
+    const message = `${error.message}; the chart has not replied yet, so repeat the call under its id`;
     throw new RaftError(error.code, 'unknown', message, { cause: error });
   }
 }

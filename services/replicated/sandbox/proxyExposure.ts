@@ -1,7 +1,7 @@
 /** Notices when a step calls a function of the platform that can tell a proxy from its value. */
 import { type Patch, patchesFor } from './patches.js';
 
-/** How often such a call has happened while the patches were applied. */
+/** How often such a call has happened while the patches were applied, or an actor has failed. */
 export const exposures = { count: 0 };
 
 const platformClone = globalThis.structuredClone;

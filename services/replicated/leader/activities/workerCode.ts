@@ -53,7 +53,7 @@ export function isResponsible(heartbeat: Heartbeat, needed: NeededCode): boolean
 
 /** Lists what a worker cannot run of the machines that it has, as `machine/activity`. */
 export function activitiesLackedBy(heartbeat: Heartbeat, store: InstanceStore): string[] {
-  const { machinesVersion: machinesVersion, charts } = store;
+  const { machinesVersion, charts } = store;
   const lackedIn = (chart: StoredChart): string[] =>
     [...activityKeysOf(chart).keys()].flatMap((source) => {
       const key = activityKeyOf(chart, machinesVersion, source);

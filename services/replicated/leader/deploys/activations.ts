@@ -50,7 +50,7 @@ export class Relabeller {
 
   /** Returns the activation that records the labels of this server's actions, if one is needed. */
   activationFor(store: InstanceStore): Activation | undefined {
-    const { charts, machinesVersion: machinesVersion, semanticsLevel } = store;
+    const { charts, machinesVersion, semanticsLevel } = store;
     const known = this.#labelled;
     if (known?.semanticsLevel === semanticsLevel && known.charts === charts) return undefined;
     if (store.isBelowFloor || machinesVersion === 0 || !hasCodeFor(store, this.#codeVersions))

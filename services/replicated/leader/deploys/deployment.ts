@@ -231,7 +231,8 @@ export class Deployment {
     const { log } = this.#host;
     if (this.#check.current?.fit.host.store === this.#host.getStore())
       return this.#fitCheck()?.update(false);
-    this.#checkTimer ??= log.clock.schedule(pollMs, () => {
+    if (this.#checkTimer !== undefined) return;
+    this.#checkTimer = log.clock.schedule(pollMs, () => {
       this.#checkTimer = undefined;
       // A later entry calls this method again.
       if (!this.lacksCode || (this.#index > 0 && log.commitIndex() > this.#index + lagMax)) return;

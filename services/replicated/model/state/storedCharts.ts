@@ -230,7 +230,7 @@ export class StoredCharts implements Catalog {
    */
   relabelledBy(own: ChartSet): ChartSet | undefined {
     const { active } = this.packed;
-    const charts = active.charts.map(({ checksEvents: _, ...chart }) => {
+    const charts = active.charts.map(({ checksEvents: _checks, ...chart }) => {
       const {
         checksEvents,
         actions,

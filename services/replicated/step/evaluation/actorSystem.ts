@@ -84,6 +84,7 @@ import {
   type TimerCommand,
   timerDelayMs,
 } from '../../model/stepResult.js';
+import { exposures } from '../../sandbox/proxyExposure.js';
 import { withStandIns } from '../../sandbox/errorClasses.js';
 import { now, reportTransitions, running } from '../../sandbox/stepContext.js';
 import {
@@ -633,6 +634,8 @@ export class ActorSystem implements SystemHost {
 
   relay(addressee: AnyActorRef, event: EventObject): void {
     if (this.#phase === 'restoring' || this.#stepError !== undefined) return;
+    // The proxy of a lazy step may have caused a child's error, which `onError` would hide.
+    if (parseBuiltInEvent(event.type)?.kind === 'error') exposures.count++;
     const target = this.#entry?.prepareReceiver(addressee) ?? addressee;
     const to = this.#memberOf(target)?.number;
     if (this.#phase === 'over') {

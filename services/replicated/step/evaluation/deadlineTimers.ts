@@ -100,7 +100,9 @@ export function deadlineCommands(
         const dueMs = compute();
         if (pending !== undefined && keepsDeadline(pending, dueMs, compute)) continue;
         if (pending !== undefined) cancellations.push({ type: 'cancel', id, actor });
-        if (dueMs !== undefined) starts.push([dueMs, startCommand(id, actor, dueMs)]);
+        if (dueMs === undefined) continue;
+        const moved = pending && { number: pending.number };
+        starts.push([dueMs, { ...startCommand(id, actor, dueMs), ...moved }]);
       }
     }
   }

@@ -1,3 +1,4 @@
+import { serialize } from 'node:v8';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { jsonCodec } from '../../../../actors/applying/stateMachine.js';
@@ -54,6 +55,23 @@ describe('a lazy step', () => {
     expect(areLazy.indexOf(true)).toBe(lazySettings.eagerStepsAfterLoss);
   });
 
+  it('does not pass the error of a proxy to the onError of a child', () => {
+    const src = createMachine({
+      context: ({ input }: any) => ({ lines: input }),
+      entry: assign(({ context }: any) => ({ size: serialize(context.lines).length })),
+    });
+    const invoke = { src, input: ({ context }: any) => context.lines, onError: 'rejected' };
+    const machine = createMachine({
+      context: () => ({ lines: Array.from({ length: 100 }, (_, id) => lineOf(id)) }),
+      initial: 'open',
+      states: { open: { on: { go: 'checking' } }, checking: { invoke }, rejected: {} },
+    } as never);
+    const instance = new DraftedInstance(versionCodeOf(machine));
+    const options = { ...instance.options(), lazySteps: new LazySteps() };
+    const { state } = stepDraft(instance.versionCode, instance.stored, { event: { type: 'go' } }, options);
+    expect(state.value).toBe('checking');
+  });
+
   it('stays lazy if it clones another value', () => {
     expect(stepperOf(() => ({ seen: structuredClone([1]) }))()).toBeLessThan(300);
   });
@@ -61,7 +79,7 @@ describe('a lazy step', () => {
   it('lets console.dir print the real value, once', () => {
     const dir = vi.spyOn(console, 'dir').mockImplementation(() => {});
     onTestFinished(() => dir.mockRestore());
-    stepperOf(({ lines }) => void console.dir(lines))();
+    stepperOf(({ lines }) => { console.dir(lines); return undefined; })();
     expect(structuredClone(dir.mock.calls)).toMatchObject([[{ length: 600 }]]);
   });
 

@@ -2,8 +2,9 @@
  * Steps a long state lazily: the step parses and encodes only what it touches
  * (`packing/lazyState.ts`).
  *
- * A lazy step is speculative. If it throws, has a plain action, or passes a proxy to a function
- * that can tell, its result is discarded, and the step runs again on a parsed state.
+ * A lazy step is speculative. If any of its actors throws, or it has a plain action, or it passes a
+ * proxy to a function that can tell, its result is discarded, and the step runs again on a parsed
+ * state.
  *
  * Invariant (Lazy Equals Eager): a lazy step that is not discarded has the result of an eager one.
  * Servers therefore need not agree on which steps are lazy.

@@ -46,7 +46,7 @@ export async function awaitTeller(
 ): Promise<void> {
   const logic = machines.actor(connection, 'teller', 't');
   const call = (event: { readonly type: string; readonly token: string }): Promise<unknown> =>
-    logic.execute(event, { id: event.token, until: 'reply' }).then(
+    logic.execute(event, { id: event.token, until: 'reply', timeoutMs: Infinity }).then(
       (result) => result.reply,
       (error: RaftError) => {
         if (error.reason !== 'noReply') throw error;
