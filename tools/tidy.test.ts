@@ -120,6 +120,7 @@ describe('imports', () => {
       'react',
       'react-dom',
       '@xstate/react',
+      'zod',
     ],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
