@@ -99,7 +99,8 @@ export class Billing implements Application {
 
   /** Writes the module with which servers and workers start from now on. */
   #install(revision: Revision): void {
-    const source = join(this.#installations.candidate.packageFolder, 'examples/billing');
+    // Both releases run the module, so it must not use a feature that only the candidate has.
+    const source = join(this.#installations.previous.packageFolder, 'examples/billing');
     const example = readFileSync(join(source, 'machines.ts'), 'utf8');
     const text = billingModule(example, revision, `http://127.0.0.1:${this.#bankPort}`);
     for (const { folder } of Object.values(this.#installations)) {

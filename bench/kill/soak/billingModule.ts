@@ -1,4 +1,4 @@
-/** Derives the modules that the soak deploys from `examples/billing/machines.ts`. */
+/** Derives the modules that the soak deploys from the previous release's billing example. */
 import { copyOf } from './journal.js';
 
 export interface Revision {

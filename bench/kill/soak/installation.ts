@@ -20,7 +20,7 @@ export async function installReleases(folder: string): Promise<Installations> {
   if (!hasRelease(version)) throw new Error(`the Git history lacks release ${version}`);
   const built = await buildRelease(version);
   const previous = install(join(folder, 'previous'), (target) => {
-    for (const path of ['package.json', 'dist', 'cli/raftchart.js'])
+    for (const path of ['package.json', 'dist', 'cli/raftchart.js', 'examples/billing'])
       cpSync(join(built.folder, path), join(target, path), { recursive: true });
   });
   const candidate = install(join(folder, 'candidate'), (target) => {
