@@ -5,7 +5,7 @@ WORKDIR /app
 COPY raftchart-*.tgz ./
 RUN echo '{ "type": "module" }' > package.json \
     && npm install --ignore-scripts --no-audit --no-fund ./raftchart-*.tgz \
-      xstate@5 fastify@5 jiti@2 vite@8 react@19 react-dom@19 @xstate/react@6 \
+      xstate@5 zod@4 fastify@5 jiti@2 vite@8 react@19 react-dom@19 @xstate/react@6 \
     && install -d -o node -g node /data
 COPY *.ts tsconfig.json ./
 COPY page page

@@ -33,8 +33,9 @@ const signedIn = ({ headers }: FastifyRequest) =>
 
 // Every route is safe to repeat, so the caller may retry whenever the cluster has not responded.
 app.setErrorHandler((error, _, reply) => {
-  if (error instanceof RaftError)
-    reply.code(error.outcome === 'done' || error.reason === 'unhandled' ? 409 : 503);
+  if (!(error instanceof RaftError)) return reply.send(error);
+  if (error.issues) reply.code(400);
+  else reply.code(error.outcome === 'done' || error.reason === 'unhandled' ? 409 : 503);
   return reply.send(error);
 });
 
@@ -57,40 +58,23 @@ app.get<{ Querystring: { state?: 'unpaid'; cursor?: string } }>(
   },
 );
 
-const body = {
-  type: 'object',
-  required: ['title', 'cents'],
-  properties: {
-    title: { type: 'string', minLength: 1, maxLength: 80 },
-    cents: { type: 'integer', minimum: 1, maximum: 100_000_000 },
-  },
-};
+// The schemas of the machine check the bodies.
+type Route<Body> = { Params: { key: string }; Body: Body };
 
-app.put<{ Params: { key: string }; Body: Omit<Bill, 'customer'> }>(
-  '/api/invoices/:key',
-  { schema: { body } },
-  async (request) => {
-    const input = {
-      customer: signedIn(request),
-      title: request.body.title,
-      cents: request.body.cents,
-    };
-    const { snapshot, created } = await client
-      .actor('invoice', request.params.key)
-      .start({ input, timeoutMs });
-    return snapshot.context.customer === input.customer
-      ? { created }
-      : fail(409, 'the key is taken');
-  },
-);
+app.put<Route<Bill>>('/api/invoices/:key', async (request) => {
+  const input = { ...request.body, customer: signedIn(request) };
+  const invoice = client.actor('invoice', request.params.key);
+  const { snapshot, created } = await invoice.start({ input, timeoutMs });
+  return snapshot.context.customer === input.customer ? { created } : fail(409, 'the key is taken');
+});
 
-for (const type of ['pay', 'cancel'] as const) {
-  app.post<{ Params: { key: string } }>(`/api/invoices/:key/${type}`, async (request) => {
+for (const type of ['pay', 'cancel', 'postpone'] as const) {
+  app.post<Route<{ dueAt: number }>>(`/api/invoices/:key/${type}`, async (request) => {
     const [customer, invoice] = [signedIn(request), client.actor('invoice', request.params.key)];
     if ((await invoice.find())?.context.customer !== customer)
       fail(404, 'there is no such invoice');
     const id = request.headers['idempotency-key']?.toString();
-    const { snapshot } = await invoice.execute({ type }, { id, timeoutMs });
+    const { snapshot } = await invoice.execute({ ...request.body, type }, { id, timeoutMs });
     return { state: snapshot?.value };
   });
 }

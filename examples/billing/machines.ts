@@ -1,14 +1,17 @@
 /** The module of the servers and the workers. The API tier and the page import only its types. */
-import { activity, replicate, sendToInstance } from 'raftchart';
+import { activity, ask, at, replicate, reply, type WithReply } from 'raftchart';
 import type { WebHandlerOptions } from 'raftchart/web';
 import { assign, setup } from 'xstate';
+import { z } from 'zod';
 import { customerOf } from './customers.ts';
 
-export interface Bill {
-  readonly customer: string;
-  readonly title: string;
-  readonly cents: number;
-}
+const bill = z.object({
+  customer: z.string(),
+  title: z.string().min(1).max(80),
+  cents: z.int().min(1).max(100_000_000),
+  dueAt: z.int().default(() => Date.now() + 60_000),
+});
+export type Bill = z.infer<typeof bill>;
 
 const charge = activity<{ receipt: string }, Bill>(
   async ({ input: { customer, cents }, id, signal }) => {
@@ -32,15 +35,42 @@ const charge = activity<{ receipt: string }, Bill>(
   },
 );
 
-type InvoiceContext = Bill & { readonly note: string };
+const account = setup({
+  types: {
+    context: {} as { paidCents: number; paymentCount: number },
+    events: {} as { type: 'paid'; cents: number } & WithReply<number>,
+  },
+}).createMachine({
+  context: { paidCents: 0, paymentCount: 0 },
+  on: {
+    paid: {
+      actions: [
+        assign(({ context, event }) => ({
+          paidCents: context.paidCents + event.cents,
+          paymentCount: context.paymentCount + 1,
+        })),
+        reply(({ context }) => context.paymentCount),
+      ],
+    },
+  },
+});
 
 const invoice = setup({
   types: {
     input: {} as Bill,
-    context: {} as InvoiceContext,
-    events: {} as { type: 'pay' | 'cancel' },
+    context: {} as Bill & { note: string; paymentNumber?: number },
+    events: {} as { type: 'pay' | 'cancel' } | { type: 'postpone'; dueAt: number },
   },
-  actors: { charge },
+  schemas: { input: bill, events: { postpone: z.object({ dueAt: z.int() }) } },
+  actors: {
+    charge,
+    book: ask<typeof account, 'paid'>(
+      'account',
+      ({ context }) => context.customer,
+      ({ context }) => ({ type: 'paid', cents: context.cents }),
+    ),
+  },
+  delays: { dueDate: at(({ context }) => context.dueAt) },
   guards: { isDeclined: ({ event }) => Object(event).error.status === 402 },
 }).createMachine({
   context: ({ input }) => ({ ...input, note: '' }),
@@ -48,7 +78,13 @@ const invoice = setup({
   states: {
     unpaid: {
       initial: 'due',
-      states: { due: { after: { 60000: 'overdue' } }, overdue: {} },
+      states: {
+        due: {
+          after: { dueDate: 'overdue' },
+          on: { postpone: { actions: assign({ dueAt: ({ event }) => event.dueAt }) } },
+        },
+        overdue: {},
+      },
       on: { pay: 'charging', cancel: 'cancelled' },
     },
     charging: {
@@ -67,24 +103,13 @@ const invoice = setup({
       },
     },
     paid: {
-      entry: sendToInstance(
-        'account',
-        ({ context }) => context.customer,
-        ({ context }) => ({ type: 'paid', cents: context.cents }),
-      ),
+      // raftchart-ignore unhandled-error: the invoice fails, and an operator's retry asks again
+      invoke: {
+        src: 'book',
+        onDone: { actions: assign({ paymentNumber: ({ event }) => event.output }) },
+      },
     },
     cancelled: { type: 'final' },
-  },
-});
-
-const account = setup({
-  types: { context: {} as { paidCents: number }, events: {} as { type: 'paid'; cents: number } },
-}).createMachine({
-  context: { paidCents: 0 },
-  on: {
-    paid: {
-      actions: assign({ paidCents: ({ context, event }) => context.paidCents + event.cents }),
-    },
   },
 });
 

@@ -21,6 +21,7 @@ function copyOfApp() {
     '@xstate',
     '@types',
     'typescript',
+    'zod',
   ]);
   cpSync(source, project.folder, { recursive: true });
   return project;
@@ -103,10 +104,22 @@ it('it charges once through kills and a rolling deploy', needs(chromiumProgram),
   await page.getByRole('button', { name: 'Cancel' }).click();
   await page.getByText('voided').waitFor();
   await page.getByText('Paid so far: €1,200.00').waitFor();
+  await page.getByText('Payment no. 1').waitFor();
   await page.getByRole('link', { name: 'bob' }).click();
   await page.getByText(`Paid so far: €${count}.00`).waitFor();
   expect(await charges()).toHaveLength(count + 1);
   expect((await asBob('GET', '?state=unpaid')).invoices).toEqual([]);
+
+  const statusOf = async (method: string, path: string, body: object) =>
+    (await fetch(url(0, `api/invoices${path}`), { method, headers, body: JSON.stringify(body) }))
+      .status;
+  expect(await statusOf('PUT', '/rent', { title: 'Rent', cents: -1 })).toBe(400);
+  await asBob('PUT', '/rent', { title: 'Rent', cents: 1, dueAt: Date.now() + 86_400_000 });
+  expect(await statusOf('POST', '/rent/postpone', { dueAt: 'never' })).toBe(400);
+  await page.reload();
+  await page.getByRole('button', { name: 'Postpone' }).waitFor();
+  await asBob('POST', '/rent/postpone', { dueAt: 0 });
+  await page.getByText('overdue').waitFor();
 
   const actors = (...args: string[]) =>
     outputOf(project.run('actors', ...args, `--http=${url(5)}`));
@@ -117,6 +130,6 @@ it('it charges once through kills and a rolling deploy', needs(chromiumProgram),
   await page.goto(url(5, '#actors?machine=invoice'));
   await page.getByLabel('customer equals').fill('ann');
   await eventually(async () => expect(await page.locator('.instances li a').count()).toBe(2));
-  for (const text of ['1 connected', 'after 1 min', 'error [isDeclined]'])
+  for (const text of ['1 connected', 'dueDate', 'error [isDeclined]'])
     await page.getByText(text).first().waitFor();
 });

@@ -5,6 +5,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import * as xstate from 'xstate';
 import { type Replicated, replicate } from '../../services/replicated/replicate.js';
 import { activity } from '../../services/replicated/step/activity.js';
+import { at } from '../../services/replicated/step/deadline.js';
+import { ask } from '../../services/replicated/step/messages/ask.js';
+import { reply } from '../../services/replicated/step/messages/reply.js';
 import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
 import { createTestCluster } from '../../testing/cluster/createTestCluster.js';
 import { documentBlocks } from './documentBlocks.fixture.js';
@@ -14,7 +17,8 @@ interface MachinesModule {
 }
 
 const nightMs = 20 * 3_600_000;
-const virtualModules = { raftchart: { activity, replicate, sendToInstance }, xstate };
+const raftchart = { activity, ask, at, replicate, reply, sendToInstance };
+const virtualModules = { raftchart, xstate };
 const loaderOptions = { virtualModules, fsCache: false, moduleCache: false };
 const versionsOf = (name: string, pageName = 'docs/tutorial.md'): readonly string[] =>
   documentBlocks().flatMap(({ page, file, text }) =>

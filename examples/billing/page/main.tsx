@@ -36,13 +36,15 @@ function Invoice({ id, onError }: { id: string; onError: (error: Error) => void 
   const [snapshot] = useActor(live.actor('invoice', id));
   if (!snapshot.exists) return null;
   const { value, context } = snapshot;
+  const { dueAt = 0 } = context;
+  const note = context.note || `Due ${new Date(dueAt).toLocaleString()}`;
   const state = typeof value === 'string' ? value : value.unpaid;
-  const button = (type: string, label: string) =>
-    snapshot.matches('unpaid') && (
+  const button = (type: 'pay' | 'cancel' | 'postpone', label: string, body?: object) =>
+    snapshot.matches(type === 'postpone' ? { unpaid: 'due' } : 'unpaid') && (
       <button
         type="button"
         onClick={() =>
-          void api('POST', `invoices/${encodeURIComponent(id)}/${type}`).catch(onError)
+          void api('POST', `invoices/${encodeURIComponent(id)}/${type}`, body).catch(onError)
         }
       >
         {label}
@@ -51,9 +53,11 @@ function Invoice({ id, onError }: { id: string; onError: (error: Error) => void 
   return (
     <article aria-label={context.title}>
       <div>
-        {context.title} <small>{context.note}</small>
+        {context.title} <small>{note}</small>{' '}
+        {context.paymentNumber && <small>Payment no. {context.paymentNumber}</small>}
       </div>
       {button('pay', 'Pay')}
+      {button('postpone', 'Postpone', { dueAt: dueAt + 86_400_000 })}
       {button('cancel', 'Cancel')}
       <span className={`state ${state}`}>{state}</span>
       <b>{money(context.cents)}</b>

@@ -13,7 +13,10 @@ import { shardOf } from '../../../services/replicated/log/sharding/shardsOfReque
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
 import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
 import { activity } from '../../../services/replicated/step/activity.js';
+import { at } from '../../../services/replicated/step/deadline.js';
+import { ask } from '../../../services/replicated/step/messages/ask.js';
 import { instance } from '../../../services/replicated/step/messages/instanceLogic.js';
+import { reply } from '../../../services/replicated/step/messages/reply.js';
 import { sendToInstance } from '../../../services/replicated/step/messages/sendToInstance.js';
 import { Dice } from '../../../testSupport/runs/dice.js';
 import { groupNames, HostCluster } from '../../evidence/searches/cluster/hostCluster.js';
@@ -94,7 +97,7 @@ async function loadMachines(bank: Bank, isMailDown: () => boolean): Promise<Repl
   } as never);
   const withOrders = (charts: object, options: object) =>
     replicate<any>({ ...charts, order, payment }, { ...options, stepTimeoutMs: Infinity });
-  const raftchart = { activity, sendToInstance, replicate: withOrders };
+  const raftchart = { activity, ask, at, reply, replicate: withOrders };
   const jiti = createJiti(import.meta.url, {
     virtualModules: { raftchart, xstate },
     fsCache: false,
