@@ -77,7 +77,7 @@ describe('a wrapper without `lookAhead`', () => {
   it('keeps its server from starting', async () => {
     const stateMachine = (id: string) => {
       const members = { ...boundMembers(machines(id)) };
-Reflect.deleteProperty(members, 'lookAhead');
+      Reflect.deleteProperty(members, 'lookAhead');
       return members;
     };
     const started = createCluster({ servers: 1, stateMachine });

@@ -74,7 +74,9 @@ function start(servers = 1) {
   onTestFinished(() => cluster.stop());
   const logic = machines.actor(cluster, 'booking', 'k') as any;
   const begin = (type: string, id: string, fields = {}, more = {}): Promise<any> =>
-    logic.execute({ type, ...fields }, { id, until: 'reply', timeoutMs: Infinity, ...more }).catch((it: unknown) => it);
+    logic
+      .execute({ type, ...fields }, { id, until: 'reply', timeoutMs: Infinity, ...more })
+      .catch((it: unknown) => it);
   const call: typeof begin = (...args) => cluster.settled(begin(...args));
   return { cluster, logic, begin, call };
 }
@@ -177,9 +179,12 @@ it('a deadline that another call moves replies to the call that started it', slo
     after: { end: { target: 'idle', actions: reply(() => Date.now()) } },
   };
   const idle = { on: { hold: { target: 'held', actions: setEnd } } };
-  const hold = createMachine({ context: {}, initial: 'idle', states: { idle, held } } as never, {
-    delays: { end: at(({ context }: any) => context.endMs) },
-  } as never);
+  const hold = createMachine(
+    { context: {}, initial: 'idle', states: { idle, held } } as never,
+    {
+      delays: { end: at(({ context }: any) => context.endMs) },
+    } as never,
+  );
   const cluster = createTestCluster({ servers: 1, stateMachine: replicate({ hold }) });
   onTestFinished(() => cluster.stop());
   const call = (type: string, endMs: number): Promise<any> =>

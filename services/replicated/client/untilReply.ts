@@ -56,7 +56,10 @@ export async function sendUntilReply(
   if (id === undefined)
     throw new TypeError("until: 'reply' needs an id, under which the servers keep the reply");
   const { machine, key, clock, fields } = wait;
-  const deadline = new Deadline(clock, { ...options, timeoutMs: options.timeoutMs ?? timeoutMsDefault });
+  const deadline = new Deadline(clock, {
+    ...options,
+    timeoutMs: options.timeoutMs ?? timeoutMsDefault,
+  });
   const mayCreate = fields.start !== false && fields.start !== 'strictExisting';
   let result = await wait.send({ start: mayCreate ? 'reply' : 'replyExisting' }).catch(explain);
   if (isOpen(result.outcomes[0])) {

@@ -436,7 +436,10 @@ describe('a server with other charts', () => {
   it('refuses an edit of a chart that was stored without the labels of its actions', () => {
     const { store, statusAfter } = startServer();
     const { active } = store.charts!.packed;
-    const charts = active.charts.map(({ actions: _old, ...chart }) => ({ ...chart, layout: 'old' }));
+    const charts = active.charts.map(({ actions: _old, ...chart }) => ({
+      ...chart,
+      layout: 'old',
+    }));
     store.charts = StoredCharts.first({ ...active, charts }, true);
     expect(statusAfter(250).blockedBy).toContain('start the servers once with unchanged machines');
   });

@@ -51,7 +51,9 @@ class Level8Activities extends level9Semantics.ActivityCommands {
   }
 
   override assign(command: AssignCommand, entry: AppliedEntry): void {
-    const assignments = command.assignments.map(({ rate: _rate, isServer: _isServer, ...rest }) => rest);
+    const assignments = command.assignments.map(
+      ({ rate: _rate, isServer: _isServer, ...rest }) => rest,
+    );
     super.assign({ ...command, assignments }, entry);
   }
 }

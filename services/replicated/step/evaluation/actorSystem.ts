@@ -84,8 +84,8 @@ import {
   type TimerCommand,
   timerDelayMs,
 } from '../../model/stepResult.js';
-import { exposures } from '../../sandbox/proxyExposure.js';
 import { withStandIns } from '../../sandbox/errorClasses.js';
+import { exposures } from '../../sandbox/proxyExposure.js';
 import { now, reportTransitions, running } from '../../sandbox/stepContext.js';
 import {
   cancellationOf,

@@ -68,7 +68,12 @@ describe('a lazy step', () => {
     } as never);
     const instance = new DraftedInstance(versionCodeOf(machine));
     const options = { ...instance.options(), lazySteps: new LazySteps() };
-    const { state } = stepDraft(instance.versionCode, instance.stored, { event: { type: 'go' } }, options);
+    const { state } = stepDraft(
+      instance.versionCode,
+      instance.stored,
+      { event: { type: 'go' } },
+      options,
+    );
     expect(state.value).toBe('checking');
   });
 
@@ -79,7 +84,10 @@ describe('a lazy step', () => {
   it('lets console.dir print the real value, once', () => {
     const dir = vi.spyOn(console, 'dir').mockImplementation(() => {});
     onTestFinished(() => dir.mockRestore());
-    stepperOf(({ lines }) => { console.dir(lines); return undefined; })();
+    stepperOf(({ lines }) => {
+      console.dir(lines);
+      return undefined;
+    })();
     expect(structuredClone(dir.mock.calls)).toMatchObject([[{ length: 600 }]]);
   });
 

@@ -41,9 +41,24 @@ function quietly(run: () => unknown): unknown {
 class Declined extends Error {}
 
 const oddValues = (n: number): unknown[] => [
-  undefined, null, -0, Number.NaN, 7n, 'text', [], {}, [[]], new Date(n), Uint8Array.of(n),
-  bare({ a: [n] }), { $date: [n] }, { $a: [1], b: [2] }, { 2: [n], a: [n], 1: [n] },
-  new Set([[n]]), new Map([[{}, [n]]]), { 'a"\\,]': [n] },
+  undefined,
+  null,
+  -0,
+  Number.NaN,
+  7n,
+  'text',
+  [],
+  {},
+  [[]],
+  new Date(n),
+  Uint8Array.of(n),
+  bare({ a: [n] }),
+  { $date: [n] },
+  { $a: [1], b: [2] },
+  { 2: [n], a: [n], 1: [n] },
+  new Set([[n]]),
+  new Map([[{}, [n]]]),
+  { 'a"\\,]': [n] },
 ];
 
 /** Changes of a context, in the styles that programs use. */
@@ -108,9 +123,13 @@ export const changes: Record<string, (context: any, n: number) => object | undef
   sum: (c) => ({ seen: c.lines.reduce((sum: number, it: any) => sum + it.id, 0) }),
   classes: (c) => ({
     seen: [
-      Array.isArray(c.lines), Object.getPrototypeOf(c.mixed ?? {}) === Array.prototype, c.cart.constructor === Object,
-      c.lines[0].at?.constructor === Date, c.selected?.[0] instanceof Declined,
-      Object.prototype.toString.call(c.cart.lines), Object.isFrozen(c.byId),
+      Array.isArray(c.lines),
+      Object.getPrototypeOf(c.mixed ?? {}) === Array.prototype,
+      c.cart.constructor === Object,
+      c.lines[0].at?.constructor === Date,
+      c.selected?.[0] instanceof Declined,
+      Object.prototype.toString.call(c.cart.lines),
+      Object.isFrozen(c.byId),
     ],
   }),
   keys: (c, n) => ({
@@ -154,8 +173,11 @@ const ledger = createMachine(
       inGuard: { guard: (args: any) => !change(args) },
       tell: {
         actions: [
-          emit(parts), raise(parts, { delay: 5 }), reply(parts),
-          sendToInstance('m', 'other', parts), assign(change),
+          emit(parts),
+          raise(parts, { delay: 5 }),
+          reply(parts),
+          sendToInstance('m', 'other', parts),
+          assign(change),
         ],
       },
       spawn: {
