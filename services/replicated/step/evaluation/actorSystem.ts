@@ -255,7 +255,11 @@ export class ActorSystem implements SystemHost {
     if (fallbacks !== undefined) this.#bubble([to, ...fallbacks]);
     else if (this.#receiver === undefined) return this.#finish(restored);
     else if (type !== activityEventTypes.event) {
-      this.#sendDelivered(this.#receiver);
+      // The event counts as a send. It skips `relay`, to keep the stack short.
+      this.#sendCount = this.#sendDepth = 1;
+      if (!hostedActor.isStopped(this.#receiver))
+        hostedActor.mailboxOf(this.#receiver)(this.#deliveredEvent);
+      this.#sendOutcome();
       if (following !== undefined) return this.#continueRun(restored, following);
     } else if (hostedActor.isRunning(this.#receiver)) {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
@@ -263,10 +267,8 @@ export class ActorSystem implements SystemHost {
     return this.#finish(restored, isRecorded);
   }
 
-  /** The event counts as a send. It skips `relay`, to keep the stack short. */
-  #sendDelivered(receiver: AnyActorRef): void {
-    this.#sendCount = this.#sendDepth = 1;
-    if (!hostedActor.isStopped(receiver)) hostedActor.mailboxOf(receiver)(this.#deliveredEvent!);
+  /** If the delivered event has ended its receiver, passes the outcome to the parent. */
+  #sendOutcome(): void {
     const [parent, outcome] = this.#outcome ?? [];
     this.#sendDepth = 2;
     if (parent !== undefined) hostedActor.mailboxOf(parent)(outcome!);
@@ -293,7 +295,9 @@ export class ActorSystem implements SystemHost {
         'event',
         this.#references.extension,
       ) as EventObject;
-      this.#sendDelivered(child.actor);
+      this.#sendCount = this.#sendDepth = 1;
+      hostedActor.mailboxOf(child.actor)(this.#deliveredEvent);
+      this.#sendOutcome();
     }
     return { ...this.#finish(base), outcomeCount: count > 1 ? count : undefined };
   }
