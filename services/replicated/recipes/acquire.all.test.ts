@@ -140,7 +140,14 @@ class ScriptedLock {
     };
     const input = () => ({});
     const hosted = new HostedMachine({ name: 'lock', machine: lock, input, traps: true });
-    const options = { connection, hosted, machine: lock, key: 'k', clock, release: 1 } as const;
+    const options = {
+      connection,
+      hosted,
+      machine: lock,
+      key: 'k',
+      clock,
+      versionCode: { version: 1 },
+    } as const;
     const random = { integer: () => 0 };
     return acquire(replicatedLogic<Semaphore>(options as never), { ...times, clock, random });
   }
