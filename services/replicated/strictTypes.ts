@@ -77,7 +77,8 @@ type Accepts<Input, Given> = Given extends Input ? true : false;
 
 /** The logic of an instance whose machine has no function in the option `input` of `replicate`. */
 export type LogicOf<M extends AnyStateMachine, S extends Snapshot<unknown> = SnapshotFrom<M>> =
-  true extends Accepts<InputFrom<M>, { key: string } | { key?: never } | undefined>
+  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- An input may be empty.
+  true extends Accepts<InputFrom<M>, { key: string } | Record<never, never> | undefined>
     ? ReplicatedLogic<M, S>
     : LogicWithInput<M, S>;
 

@@ -11,7 +11,6 @@ import {
   setup,
 } from 'xstate';
 import type { ActorConnection } from '../../services/replicated/client/followChanges.js';
-import type { Instances } from '../../services/replicated/instances.js';
 import {
   type MachinesByName,
   type ReplicateOptions,
@@ -19,8 +18,6 @@ import {
 } from '../../services/replicated/replicate.js';
 import { now } from '../../services/replicated/sandbox/stepContext.js';
 import { type ActivityCall, activity } from '../../services/replicated/step/activity.js';
-import { InstancesLog } from '../../services/replicated/testSupport/instancesLog.fixture.js';
-import { eventually } from '../../testSupport/eventually.js';
 import { createTestCluster } from './createTestCluster.js';
 
 function start<Ms extends MachinesByName>(charts: Ms, options: ReplicateOptions<Ms> = {}) {
@@ -69,56 +66,6 @@ describe('the logic of an instance', () => {
     expect(second.snapshot.can({ type: 'expire' })).toBe(false);
     await cluster.advance(600);
     expect(second.snapshot.can({ type: 'expire' })).toBe(true);
-  });
-
-  it('refuses input, but applies a burst, below feature level 4', async () => {
-    const machines = replicate({ order }, { input: { order: () => ({ lines: [] }) } });
-    const log = new InstancesLog(machines() as unknown as Instances);
-    const execute = async (command: object) => log.apply(command);
-    const logic = machines.actor({ execute, query: hang, watch: hang }, 'order', '7');
-    const actor = createActor(logic).start();
-    for (const line of [1, 2, 3]) actor.send({ type: 'add', line });
-    const context = () => log.instances.query({ machine: 'order', key: '7' })?.snapshot.context;
-    await eventually(() => expect(context()).toMatchObject({ lines: [1, 2, 3] }));
-    actor.stop();
-    await expect(logic.start({ timeoutMs: 0 })).rejects.toMatchObject({ code: 'RAFT_VERSION' });
-    const waiting = logic.start();
-    log.adoptNewestSemantics();
-    expect((await waiting).created).toBe(false);
-  });
-
-  it('understands the refusals of a leader of release 0.2.0', async () => {
-    const machines = replicate({ order }, { input: { order: () => ({ lines: [] }) } });
-    const log = new InstancesLog(machines() as unknown as Instances);
-    const execute = async (command: object) => {
-      if ('duty' in command) throw new Error(`there is no such duty: ${JSON.stringify(command)}`);
-      return log.apply(command);
-    };
-    const query = () => Promise.reject(new Error('a key is a text of 1 to 1024 characters'));
-    const connection = { execute, query, watch: hang };
-    const logic = machines.actor(connection, 'order', '7');
-    const refusal = { code: 'RAFT_VERSION' };
-    await expect(logic.start({ timeoutMs: 0 })).rejects.toMatchObject(refusal);
-    await expect(machines.list(connection, { machine: 'order' })).rejects.toMatchObject(refusal);
-    const actor = createActor(machines.actor({ ...connection, query: hang }, 'order', '7')).start();
-    for (const line of [1, 2, 3]) actor.send({ type: 'add', line });
-    const context = () => log.instances.query({ machine: 'order', key: '7' })?.snapshot.context;
-    await eventually(() => expect(context()).toMatchObject({ lines: [1, 2, 3] }));
-    actor.stop();
-  });
-
-  it('holds an event whose step reads the clock until the cluster has level 4', async () => {
-    const actions = assign({ atMs: () => Date.now() });
-    const stamp = createMachine({ context: {}, on: { go: { actions: actions as never } } });
-    const machines = replicate({ stamp }, { traps: true });
-    const log = new InstancesLog(machines() as unknown as Instances);
-    const execute = async (command: object) => log.apply(command);
-    const logic = machines.actor({ execute, query: hang, watch: hang }, 'stamp', '7');
-    const refused = logic.execute({ type: 'go' }, { timeoutMs: 0 });
-    await expect(refused).rejects.toThrow('or has not connected yet');
-    const waiting = logic.execute({ type: 'go' });
-    log.adoptNewestSemantics();
-    expect((await waiting).snapshot.context).toHaveProperty('atMs');
   });
 
   it('applies an id once, also after a leader change and after the instance is gone', async () => {

@@ -104,8 +104,8 @@ async function waitWithin(
     controller.abort(error);
     if (!(error instanceof RaftError)) throw error;
     // The event has been applied, so no error may say `notDone`.
-    const message = `${error.message}; the chart has not replied yet, so repeat the call under its id`;
-    throw new RaftError(error.code, 'unknown', message, { cause: error });
+    const advice = 'the chart has not replied yet, so repeat the call under its id';
+    throw new RaftError(error.code, 'unknown', `${error.message}; ${advice}`, { cause: error });
   }
 }
 

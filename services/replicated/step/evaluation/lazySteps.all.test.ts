@@ -58,7 +58,7 @@ describe('a lazy step', () => {
   it('does not pass the error of a proxy to the onError of a child', () => {
     const src = createMachine({
       context: ({ input }: any) => ({ lines: input }),
-      entry: assign(({ context }: any) => ({ size: serialize(context.lines).length })),
+      entry: assign({ lines: ({ context }: any) => serialize(context.lines).length }),
     });
     const invoke = { src, input: ({ context }: any) => context.lines, onError: 'rejected' };
     const machine = createMachine({
