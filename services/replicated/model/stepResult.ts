@@ -104,11 +104,7 @@ export interface ComputedDraft extends Draft {
 }
 
 export type TimerCommand =
-  /** A timer that only moves keeps its `number`, and with that the open call that owns it. */
-  | ({ readonly type: 'arm'; readonly delayMs: number; readonly number?: number } & Omit<
-      Timer,
-      'dueMs' | 'number'
-    >)
+  | ({ readonly type: 'arm'; readonly delayMs: number } & Omit<Timer, 'dueMs' | 'number'>)
   | { readonly type: 'cancel'; readonly id: string; readonly actor?: number | undefined }
   | { readonly type: 'cancelAll'; readonly actor: number };
 

@@ -44,6 +44,21 @@ describe('a deadline', () => {
     expect(alarm.send({ type: 'leave' }).timers).toEqual([]);
   });
 
+  it.each([8_000, null])('that moves into the past fires in order (the other at %s)', (early) => {
+    const set = { actions: assign(({ event }: any) => event.times) };
+    const open = { on: { set }, after: { late: 'late', early: 'early' } };
+    const [context, states] = [
+      { late: 7_000, early },
+      { open, late: {}, early: {} },
+    ];
+    const timeOf = (name: string) => at((args: any) => args.context[name]);
+    const delays = { late: timeOf('late'), early: timeOf('early') };
+    const offer = start(createMachine({ context, initial: 'open', states } as never, { delays }));
+    offer.send({ type: 'set', times: { late: 200, early: 100 } });
+    offer.fireNextTimer();
+    expect(offer.snapshot.value).toBe('early');
+  });
+
   it('follows a change in place', () => {
     const alarm = start();
     alarm.send({ type: 'mutate', time: 5_000 });

@@ -5,6 +5,7 @@ import type { HistoryCause } from '../../../platform/operations/admin/actorAdmin
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { describeEvent, unpackError } from '../../model/packing/packedState.js';
+import { SchemaRejection } from '../../model/rejection.js';
 import type { Instance } from '../../model/state/instance.js';
 import { copyWith, textIn, withText } from '../../model/state/patchedText.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
@@ -128,7 +129,8 @@ export class InstanceWriter {
     // A report must not throw, as converting an arbitrary object to text could.
     const isOpaque = Object(thrown) === thrown && !(thrown instanceof Error);
     const error = isOpaque ? new Error('the machine threw an object') : asError(thrown);
-    observer.onRejection(address, event, error);
+    // Invalid data is its sender's mistake, and no error of the machine.
+    if (!(thrown instanceof SchemaRejection)) observer.onRejection(address, event, error);
     this.trace(address, cause, event, error);
     if (store.get(address) !== undefined) this.record(address, cause, { event, error });
   }

@@ -8,7 +8,7 @@
 import { parseState } from '../../model/packing/packedState.js';
 import type { Receipt } from '../../model/state/ids/receiptRecord.js';
 import { combineReceipts } from '../../model/state/ids/sharedReceipts.js';
-import type { Instance } from '../../model/state/instance.js';
+import { firstNumberOf, type Instance } from '../../model/state/instance.js';
 import type { AppliedOutcome } from '../../model/state/instanceCommand.js';
 import {
   type Caller,
@@ -125,7 +125,7 @@ export class OpenCalls {
     this.#context.store.work += text.length;
     const children = linkedActorsOf(parseState(text));
     return {
-      timers: timers.map(({ number }) => number),
+      timers: timers.map(firstNumberOf),
       actors: [...activities.map(({ actor }) => actor!), ...children.map(({ number }) => number)],
     };
   }

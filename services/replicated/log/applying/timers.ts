@@ -2,7 +2,12 @@
 import { invariant } from '../../../../machines/basics/invariant.js';
 import { limits } from '../../model/limits.js';
 import { parseState } from '../../model/packing/packedState.js';
-import { type Instance, liveTimersOf, type Timer } from '../../model/state/instance.js';
+import {
+  firstNumberOf,
+  type Instance,
+  liveTimersOf,
+  type Timer,
+} from '../../model/state/instance.js';
 import { level7MissingPattern } from '../../model/state/instanceCommand.js';
 import { copyWith } from '../../model/state/patchedText.js';
 import { madeBy } from '../../model/stepResult.js';
@@ -123,7 +128,7 @@ export class Timers {
     const delivery = madeBy(timer.from, { event: timer.event, to: timer.to });
     const timers = removeTimer(instance.timers, timer);
     invariant(timers.length < instance.timers.length, 'TimerFiresOnce');
-    const source = { number: timer.number, cause: 'timer', onWait } as const;
+    const source = { number: firstNumberOf(timer), cause: 'timer', onWait } as const;
     // A timer may fire on the way to another step, whose cause it does not share.
     const { trace, isFromClient } = context;
     steps.setCause(undefined);

@@ -30,10 +30,17 @@ export interface Timer {
   readonly from?: number | undefined;
   /** When the timer was set, in ms of log time. Stored only for an `after` with a named delay. */
   readonly armedMs?: number;
+  /** If the timer's deadline has moved: the `number` that the timer had at first. */
+  readonly firstNumber?: number;
   /** Set by backpressure: the log time before which the timer is not tried again, in ms. */
   readonly heldUntilMs?: number;
   /** The digest of a long `event`; see {@link payloadDigestOf}. */
   readonly payloadDigest?: string;
+}
+
+/** Returns the number by which an open call knows a timer, wherever its deadline moves. */
+export function firstNumberOf({ firstNumber, number }: Timer): number {
+  return firstNumber ?? number;
 }
 
 /** A side effect that an instance has invoked and the leader runs. */

@@ -8,7 +8,7 @@
 
 /** Pending work of an instance. */
 export interface Work {
-  /** The numbers of timers. */
+  /** The first numbers of timers. */
   readonly timers: readonly number[];
   /** The actor numbers of activities and of child instances. */
   readonly actors: readonly number[];

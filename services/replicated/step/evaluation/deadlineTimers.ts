@@ -17,7 +17,7 @@ import {
   afterEventType,
   implementationsOf,
 } from '../../../../machines/xstate/xstateInternals.js';
-import type { Timer } from '../../model/state/instance.js';
+import { firstNumberOf, type Timer } from '../../model/state/instance.js';
 import { type TimerCommand, timerDelayMs } from '../../model/stepResult.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import { now, running } from '../../sandbox/stepContext.js';
@@ -101,7 +101,7 @@ export function deadlineCommands(
         if (pending !== undefined && keepsDeadline(pending, dueMs, compute)) continue;
         if (pending !== undefined) cancellations.push({ type: 'cancel', id, actor });
         if (dueMs === undefined) continue;
-        const moved = pending && { number: pending.number };
+        const moved = pending && { firstNumber: firstNumberOf(pending) };
         starts.push([dueMs, { ...startCommand(id, actor, dueMs), ...moved }]);
       }
     }

@@ -211,11 +211,11 @@ function applyTimerCommands(
       timers = cancelTimer(timers, command);
       continue;
     }
-    const { type: _, id, delayMs, number = nextNumber(), ...fields } = command;
+    const { type: _, id, delayMs, ...fields } = command;
     timers = semantics.addTimer(timers, {
       id,
       dueMs: stepContext.at + delayMs,
-      number,
+      number: nextNumber(),
       ...fields,
       ...semantics.digestOf(fields.event),
     });

@@ -93,6 +93,15 @@ describe('a schema', () => {
     expect(group.stateOf('new').context.given).toEqual({ cents: 1, currency: 'EUR' });
   });
 
+  it('that rejects an input causes no warning, unlike a machine that throws', async () => {
+    const { actorOf, group } = await start(machinesOf(undefined, true));
+    const warnings: unknown[] = [];
+    group.instances.whenWarned((warning) => warnings.push(warning));
+    await expect(actorOf('m', 'new').start({ input: {} })).rejects.toThrow('cents');
+    await expect(actorOf('m').execute({ type: 'pay', card: 'x' })).rejects.toThrow('broken');
+    expect(warnings).toMatchObject([{ type: 'eventRejected', error: 'broken' }]);
+  });
+
   it('checks the input of a child instance', async () => {
     const parent = (await start()).actorOf('parent');
     await parent.start();
