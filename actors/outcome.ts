@@ -17,3 +17,9 @@ export type SettleCallback = (outcome: EntryOutcome) => void;
 
 export const notDone = (reason: string): EntryOutcome => ({ type: 'notDone', reason });
 export const unknown = (reason: string): EntryOutcome => ({ type: 'unknown', reason });
+
+/** The outcome of a command whose result its session has discarded. */
+export const acknowledgedOutcome = {
+  type: 'unknown',
+  reason: 'the client has already acknowledged this request',
+} as const satisfies EntryOutcome;

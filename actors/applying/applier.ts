@@ -16,7 +16,7 @@ import {
 import { type Entry, isCommandKind } from '../../machines/state/entry.js';
 import { type Log, type LogBase, logStart } from '../../machines/state/log.js';
 import { tickLimits } from '../basics/tickLimits.js';
-import type { EntryOutcome } from '../outcome.js';
+import { acknowledgedOutcome, type EntryOutcome } from '../outcome.js';
 import { errorMessageOf } from '../raftError.js';
 import { featureLevelOfKind } from '../replayedCapabilities.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
@@ -284,7 +284,7 @@ export class Applier {
       case 'expired':
         return { type: 'expired', reason: `session ${entry.sessionId} has expired or was closed` };
       case 'forgotten':
-        return { type: 'unknown', reason: 'the client has already acknowledged this request' };
+        return acknowledgedOutcome;
       default:
         return { type: 'notDone', reason: 'its session has too many requests in flight' };
     }

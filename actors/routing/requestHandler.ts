@@ -13,7 +13,7 @@ import {
   encodeReport,
   withFollowersPayload,
 } from '../membersFormat.js';
-import type { EntryOutcome } from '../outcome.js';
+import { acknowledgedOutcome, type EntryOutcome } from '../outcome.js';
 import { AdmissionQueue } from '../overload/admissionQueue.js';
 import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
@@ -26,7 +26,6 @@ import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { LeadershipPolls } from './leadershipPolls.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
-import { SessionIds } from './sessionIds.js';
 import { StalenessMonitor } from './stalenessMonitor.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
@@ -59,7 +58,6 @@ export class RequestHandler {
   readonly #leadership: LeadershipPolls;
   readonly #backups: BackupRequests;
   readonly #admission: AdmissionQueue;
-  readonly #sessionIds: SessionIds;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -71,7 +69,6 @@ export class RequestHandler {
     this.#leadership = new LeadershipPolls(actor, clock);
     this.#backups = new BackupRequests(actor, clock);
     this.#admission = new AdmissionQueue(actor, clock, this.#run.bind(this));
-    this.#sessionIds = new SessionIds(() => actor.fingerprint);
   }
 
   onLeaderChange(): void {
@@ -96,20 +93,13 @@ export class RequestHandler {
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
     else {
-      const done = kind === 'openSession' ? this.#withSessionId(respond) : respond;
-      const admitted = this.#admission.submit(request, timeoutMs ?? Infinity, done);
+      const admitted = this.#admission.submit(request, timeoutMs ?? Infinity, respond);
       if (admitted === undefined) return;
       const { pause, groupCommit } = this.#options.actor;
       if (kind !== 'command' || pause.isHolding || groupCommit.isHolding)
         this.#run(request, admitted);
       else this.#propose(kind, request, admitted);
     }
-  }
-
-  /** A client takes the response's index for its session id. Admission needs the true index. */
-  #withSessionId(respond: Respond): Respond {
-    return (it) =>
-      respond(it.type === 'done' ? { ...it, index: this.#sessionIds.toClient(it.index) } : it);
   }
 
   /** Runs an admitted request, which may have waited for a group commit and then a write pause. */
@@ -223,8 +213,7 @@ export class RequestHandler {
   }
 
   #propose(kind: EntryKind, request: Omit<ProposedEntry, 'kind'>, respond: Respond): void {
-    const { sequence, firstUnacknowledged, bytes } = request;
-    const sessionId = this.#sessionIds.toLog(request.sessionId);
+    const { sessionId, sequence, firstUnacknowledged, bytes } = request;
     const proposedEntry = { kind, sessionId, sequence, firstUnacknowledged, bytes };
     // Only the leader itself may log a decision.
     if (isDecision(proposedEntry)) proposedEntry.firstUnacknowledged = 0;
@@ -250,7 +239,10 @@ export class RequestHandler {
         return { type: 'done', index, bytes };
       }
       default:
-        return outcome;
+        // A client that still waits for such a command has lost its session to another client.
+        return outcome === acknowledgedOutcome
+          ? { type: 'expired', reason: outcome.reason }
+          : outcome;
     }
   }
 

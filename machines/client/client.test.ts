@@ -42,7 +42,7 @@ describe('a client’s session', () => {
     expect(sends).toHaveLength(2);
     answer(0, done(10));
     answer(1, done(12));
-    expect(sent().at(-1)).toBe('command 10/1 from 1');
+    expect(sent().at(-1)).toMatch(/^command 10\/(\d+) from \1$/u);
   });
 
   it('is kept for the next command if the first one has timed out', () => {
@@ -109,7 +109,8 @@ describe('an expired session', () => {
     advance(99);
     answer(1, refused('expired'));
     answer(2, done(20));
-    expect([sent().slice(2), outcomes]).toEqual([['openSession', 'command 20/1 from 1'], []]);
+    const first = expect.stringMatching(/^command 20\/(\d+) from \1$/u);
+    expect([sent().slice(2), outcomes]).toEqual([['openSession', first], []]);
   });
 
   it('ends the commands that lost a response as unknown, and never resends them', () => {

@@ -72,10 +72,23 @@ export function adoptSession(
   const clientWithSession = {
     ...withoutRequests(client, openRequests),
     sessionId,
-    nextSequence: 1,
+    nextSequence: firstSequenceAt(event.atMs),
     usedMs: event.atMs,
   };
   return sendQueuedCommands(clientWithSession, event.atMs, []);
+}
+
+/**
+ * Departure from the thesis: a session's sequence numbers start at an arbitrary value.
+ *
+ * A cluster that is restored from a backup reissues log indexes, and with them the ids of sessions.
+ * So a client that has survived the restore can share its session with another one. Their numbers
+ * are then far apart, and neither gets the other's results. The commands with the higher numbers
+ * acknowledge the lower ones, whose client is told that its session has expired.
+ */
+function firstSequenceAt(atMs: number): number {
+  // The factor spreads the times over the range that V8 stores as small integers.
+  return 1 + ((atMs * 1_000_003) & (2 ** 30 - 1));
 }
 
 /**

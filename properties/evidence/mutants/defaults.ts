@@ -77,9 +77,9 @@ const retentionMutants: readonly Mutant[] = [
 const restoreMutants: readonly Mutant[] = [
   {
     id: 'restore-reuses-sessions',
-    bug: "A restored cluster gives a new client the session id of one of the original's clients.",
+    bug: "A client that survives a restore uses the sequence numbers of a new client's session.",
     breaks: [restoreLaws.clients],
-    text: replaceIn('actors/routing/sessionIds.ts', 'tag === undefined ? 0 :', 'true ? 0 :'),
+    text: replaceIn('machines/client/rules/sessions.ts', 'firstSequenceAt(event.atMs)', '1'),
   },
   mutant(
     'restore-changes-activity-ids',

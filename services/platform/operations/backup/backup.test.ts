@@ -190,11 +190,11 @@ describe('the backup of one group', () => {
 });
 
 describe('a client that survives a restore', () => {
-  it.each([ownFeatureLevel, 9])(
-    'shares no session with a new one at level %i',
+  it.each(['a new', 'the same'])(
+    'gets no result of another after %s backup',
     slow,
-    async (level) => {
-      let server = await start(texts, memoryStore({ defer }), level);
+    async (kind) => {
+      let server = await start(texts, memoryStore({ defer }));
       const connect = () => {
         const request: RequestPort['request'] = (...args) =>
           internalsOf(server).port.request(...args);
@@ -202,20 +202,21 @@ describe('a client that survives a restore', () => {
         onTestFinished(() => client.stop());
         return client;
       };
-      // The second round restores a cluster that has itself been restored.
-      for (const round of [0, 1]) {
-        await server.execute('-');
-        const bytes = await bytesOf(server);
-        const connectAll = () => Array.from({ length: 4 }, connect);
-        const survivors = connectAll();
-        await Promise.all(survivors.map((client) => client.execute('lost')));
-        server = await start(texts, await restored(bytes), level);
+      const connectAll = () => Array.from({ length: 4 }, connect);
+      await server.execute('-');
+      let [bytes, length] = [await bytesOf(server), 1];
+      let survivors = connectAll();
+      await Promise.all(survivors.map((client) => client.execute('lost')));
+      for (let round = 0; round < 3; round++) {
+        server = await start(texts, await restored(bytes));
         const newcomers = connectAll();
         for (let count = 0; count < 2; count++)
           await Promise.all(newcomers.map((client) => client.execute('n')));
         const lengths: unknown[] = [];
         for (const client of [...survivors, ...newcomers]) lengths.push(await client.execute('x'));
-        expect(lengths).toEqual(lengths.map((_, n) => 17 * round + 10 + n));
+        expect(lengths).toEqual(lengths.map((_, n) => length + 9 + n));
+        if (kind === 'a new') [bytes, length] = [await bytesOf(server), length + 16];
+        survivors = newcomers;
       }
     },
   );
