@@ -55,6 +55,11 @@ it('sorts a list, and takes numbers and dates as bounds', async () => {
   expect(await cellsOf('--range due>2026-03-10')).toEqual(['2026-03-20T00:00:00.000Z']);
   for (const line of ['list bill --order-by tax', 'list bill --range total>9 --context total=9'])
     expect(await run(line), line).toMatchObject({ exitCode: 2 });
+  expect(await run('list bill --range total>=1000')).toMatchObject({ exitCode: 0 });
+  expect(await run('list bill --range total>=1,000')).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringContaining('holds numbers or dates, but a bound is neither'),
+  });
 });
 
 it('ends the doubt about an activity only with --had-no-effect', async () => {

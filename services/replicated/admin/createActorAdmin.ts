@@ -248,7 +248,10 @@ async function listSorted(
     limit: limit + 1,
     after: decodeCursor(filter, cursor),
   };
-  const { states } = await listInstances(connection, query);
+  const { states, warning } = await listInstances(connection, query);
+  // The warning is printed by the server, so an operator would take the empty list for the truth.
+  const isEmptyRange = filter.ranges !== undefined && cursor === undefined && states.length === 0;
+  if (isEmptyRange && warning !== undefined) throw new RangeError(warning);
   const instances = states.slice(0, limit).map(({ summary }) => catalog.toPublic(summary!));
   if (states.length <= limit) return { instances };
   return { instances, cursor: encodeCursor(filter, states[limit - 1]!.position) };

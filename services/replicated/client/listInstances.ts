@@ -44,6 +44,8 @@ export async function listInstances(
   readonly states: readonly SortedState[];
   readonly next: string | undefined;
   readonly isMigrating?: true;
+  /** Why the filter cannot match some of the stored values. */
+  readonly warning: string | undefined;
 }> {
   const states = new Map<string, SortedState>();
   const isDescending = query.sort?.isDescending;
@@ -52,12 +54,14 @@ export async function listInstances(
   const deadline = new Deadline(clock, options);
   let next = query.after;
   let isMigrating = false;
+  let warning: string | undefined;
   do {
     const limit = query.limit - states.size;
     const scanQuery = { ...query, scan: 'list', limit, after: next } as const;
     const results = await scanAllShards(connection, scanQuery, deadline.nextOptions());
     [next] = results.flatMap((result) => result.next ?? []).sort(compare);
     isMigrating ||= results.some((result) => result.isMigrating);
+    warning ??= results.find((result) => result.warning !== undefined)?.warning;
     const listedStates = results
       .flatMap(({ instances, positions, release: machinesVersion = 1 }) =>
         instances.map(
@@ -80,7 +84,7 @@ export async function listInstances(
     // A server in this process responds at once, so its previews would add up to one long pause.
     if (isMigrating && options?.consistency === 'local') await sleep(clock, 0);
   } while (next !== undefined && states.size < query.limit);
-  return { states: [...states.values()], next, ...(isMigrating && { isMigrating }) };
+  return { states: [...states.values()], next, warning, ...(isMigrating && { isMigrating }) };
 }
 
 export async function countInstances(

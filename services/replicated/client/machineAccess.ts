@@ -114,7 +114,12 @@ export class MachineAccess {
     // A local read cannot wait for the log, so it takes the server's previews.
     const isStored = readOptions.consistency !== 'local';
     const query = { ...filter, limit, after: decodeCursor(filter, cursor), isStored };
-    const { states, next, ...flags } = await listInstances(connection, query, readOptions);
+    const {
+      states,
+      next,
+      warning: _,
+      ...flags
+    } = await listInstances(connection, query, readOptions);
     const current = await withMigrations(withBatching(connection, clock), states, deadline);
     const instances: { machine: string; key: string; snapshot: AnyMachineSnapshot }[] = [];
     let sliceEndMs = clock.monotonicMs() + previewSliceMs;

@@ -183,8 +183,8 @@ export interface ReplicatedLogic<
   >;
   /**
    * Waits until the instance is final, and resolves with that snapshot. Rejects with the reason
-   * `failed` if the instance has failed, and `missing` if it does not exist or is removed first.
-   * The wait outlasts failovers, and has no time limit by default.
+   * `failed` if the instance has failed, `ended` if it has finished and was removed, and `missing`
+   * if it does not exist otherwise. The wait outlasts failovers, and has no time limit by default.
    */
   result(options?: ResultOptions): Promise<S & { readonly status: 'done' }>;
   /**
@@ -294,6 +294,7 @@ class InstanceProxy {
         const end = await waitForEnd({ connection, query, clock, signal, read }, after);
         return end && this.#snapshotAfter(end);
       },
+      (signal) => this.#query({ signal }, { isRead: true }),
     ));
   }
 

@@ -163,3 +163,13 @@ it('waits while an instance is paused, and rejects when an operator forgets one'
     { reason: { reason: 'missing' } },
   ]);
 });
+
+it('tells a finished instance that was removed from one that never began', async () => {
+  const cluster = startCluster();
+  const logic = errands.actor(cluster, 'brief', 'k');
+  await expect(cluster.settled(logic.result())).rejects.toMatchObject({ reason: 'missing' });
+  await cluster.settled(logic.start({ input }));
+  await cluster.settled(logic.execute({ type: 'finish' }));
+  await cluster.advance(1_000);
+  await expect(cluster.settled(logic.result())).rejects.toMatchObject({ reason: 'ended' });
+});

@@ -40,17 +40,22 @@ type WaitForEnd = (
   signal: AbortSignal,
 ) => Promise<AnyMachineSnapshot | undefined>;
 
+/** Reads the instance like `read`, which rejects with the reason `ended` for a used key. */
+type Read = (signal: AbortSignal) => Promise<unknown>;
+
 /** Serves the calls of `result` on one actor logic. */
 export class ResultCalls {
   readonly #address: string;
   readonly #clock: Clock;
   readonly #waitForEnd: WaitForEnd;
+  readonly #read: Read;
   #started: VersionedSnapshot | undefined;
 
-  constructor(address: string, clock: Clock, waitForEnd: WaitForEnd) {
+  constructor(address: string, clock: Clock, waitForEnd: WaitForEnd, read: Read) {
     this.#address = address;
     this.#clock = clock;
     this.#waitForEnd = waitForEnd;
+    this.#read = read;
   }
 
   /**
@@ -92,11 +97,23 @@ export class ResultCalls {
     const after = isEnd(started?.snapshot) ? undefined : started!.version;
     const controller = new AbortController();
     try {
-      return await deadline.wait(this.#waitForEnd(after, controller.signal));
+      return await deadline.wait(this.#end(after, controller.signal));
     } catch (error) {
       controller.abort(error);
       throw error;
     }
+  }
+
+  /** Rejects for a used key, because `missing` would tell the caller that the work never began. */
+  async #end(after: number | undefined, signal: AbortSignal): ReturnType<WaitForEnd> {
+    const snapshot = await this.#waitForEnd(after, signal);
+    if (snapshot !== undefined) return snapshot;
+    try {
+      await this.#read(signal);
+    } catch (error) {
+      if (error instanceof RaftError && error.reason === 'ended') throw error;
+    }
+    return undefined;
   }
 }
 

@@ -44,6 +44,13 @@ it('reports a failure without its details, and a missing instance', async () => 
   expect(await cluster.settled(result())).toMatchObject({ reason: 'missing' });
 });
 
+it('reports a finished instance that was removed as ended', async () => {
+  const { cluster, backend, run, result } = await start();
+  await run(backend.execute({ type: 'close' }));
+  await cluster.advance(3_600_000);
+  expect(await cluster.settled(result())).toMatchObject({ reason: 'ended' });
+});
+
 it('is refused if the user may not read the final state', async () => {
   const { backend, run, result } = await start({
     authorize: async ({ find }) => (await find())?.status === 'active',

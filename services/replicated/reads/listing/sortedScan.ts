@@ -162,7 +162,7 @@ export function rangeProblemOf(
   const field = `context.${path} of ${states[0]!.machine}`;
   return isNumeric
     ? `${field} holds strings, which a number as a bound never matches; store numbers`
-    : `${field} holds numbers or dates, but a bound is neither; write dates in ISO 8601`;
+    : `${field} holds numbers or dates, but a bound is neither; write 1000 or 2026-03-01`;
 }
 
 const shownLengthMax = 128;

@@ -107,7 +107,7 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
   }>;
   /**
    * Waits until the instance is final, and resolves with that snapshot. It needs the permission to
-   * read. Rejects with the reason `failed` or `missing`, and has no time limit by default.
+   * read. Rejects with the reason `failed`, `ended` or `missing`, and has no time limit by default.
    */
   result(options?: ResultOptions): Promise<WebSnapshot<M, Context> & { readonly status: 'done' }>;
   /**
@@ -143,10 +143,15 @@ export class WebProxy {
     this.#parts = parts;
     this.#address = address;
     this.#chart = chart;
-    this.#results = new ResultCalls(idOf(address), parts.channel.clock, async (after, signal) => {
-      const state = await parts.subscriptions.waitForEnd(address, after, signal);
-      return state && this.#snapshotOrEmpty(state, false);
-    });
+    this.#results = new ResultCalls(
+      idOf(address),
+      parts.channel.clock,
+      async (after, signal) => {
+        const state = await parts.subscriptions.waitForEnd(address, after, signal);
+        return state && this.#snapshotOrEmpty(state, false);
+      },
+      (signal) => this.#read({ signal }),
+    );
   }
 
   /** Returns the XState actor logic. `clientId` lets React tell different clients' logic apart. */
