@@ -100,13 +100,13 @@ it('a sale refunds a payment that has crossed its cancellation', async () => {
   expect(calls).toContain('charge 7');
 });
 
-it('a batch ends without a job that is forgotten', async () => {
+it('a batch counts a job that is forgotten as failed', async () => {
   const { machines, cluster, actor, read } = await startGuide();
   await cluster.settled(actor('batch', 'b').start({ input: { tenant: 't', from: 0, to: 20 } }));
   expect((await read('batch', 'b')).value).toBe('waiting');
   const stuck = await cluster.settled(machines.list(cluster, { machine: 'job', status: 'active' }));
   await cluster.settled(actor('job', stuck.instances[0]!.key).forget());
-  expect((await read('batch', 'b')).output).toEqual({ pages: 38, documents: 19 });
+  expect((await read('batch', 'b')).output).toEqual({ pages: 38, documents: 19, failed: 1 });
 });
 
 const done = (id: string, output: unknown) => ({ type: `xstate.done.actor.${id}`, output });

@@ -124,6 +124,7 @@ export async function startBatch(
     expect(await toPromise(createActor(logic).start())).toEqual({
       pages: sumUpTo(size),
       documents: size,
+      failed: 0,
     });
     expect(ledger.account(tenant).lastCalls()).toHaveLength(size);
   };
