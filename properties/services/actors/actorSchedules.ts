@@ -140,9 +140,9 @@ function encodeCommand(command: Command, versionCode: VersionCode): object {
     storedNameOf(versionCode, command.machine),
     pack(command.event, 'event'),
   ];
-  if (!start && create !== false) return { machine, key, event, versionCode: versionCode.version };
+  if (!start && create !== false) return { machine, key, event, release: versionCode.version };
   const input = start?.input === undefined ? {} : { input: pack(start.input, 'input') };
   const events = start && command.event === undefined ? [] : [event];
-  const fields = { events, start: start ? input : false, versionCode: versionCode.version };
+  const fields = { events, start: start ? input : false, release: versionCode.version };
   return toStored({ kind: 'send', machine, key, ...fields });
 }

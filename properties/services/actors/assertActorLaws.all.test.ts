@@ -297,6 +297,33 @@ describe('the search of replicated actors', () => {
     expect(found?.violation.detail).toMatch(/^order\/. has failed.*a simulated failure/u);
   });
 
+  it.each([{}, { start: {} }])('does not convert the events of its own version (%j)', (fields) => {
+    const ledger = createMachine({
+      context: { cents: 0 },
+      on: { book: { actions: assign({ cents: ({ event }) => event['cents'] }) } },
+    });
+    const book = (old: any) => ({ type: 'book', cents: 100 * old.cents });
+    const { found } = searchActors({
+      machines: replicate(
+        { ledger },
+        { version: 2, migratePayloads: { ledger: { events: { book } } } },
+      ),
+      command: fc.constant({
+        machine: 'ledger' as const,
+        key: 'a',
+        event: { type: 'book', cents: 1 },
+        ...fields,
+      }),
+      invariants: {
+        Unconverted: ({ instances }) => instances.every((it) => it.snapshot.context.cents <= 1),
+      },
+      runs: 2,
+      servers: 1,
+      shrinkRunsMax: 0,
+    });
+    expect(found?.violation).toBeUndefined();
+  });
+
   it('rejects an async activity without a model, and an async invariant', () => {
     expect(() => searchActors({ ...search, activities: { charge: {} } })).toThrow(
       /"print" is async/u,
