@@ -60,7 +60,7 @@ export type ProtocolSearchResult = Omit<SearchResult<unknown>, 'transitions'> & 
 export function searchProtocol(options: ProtocolSearch): ProtocolSearchResult {
   const { runs: runsMax = 1_000, seed = 1 } = options;
   if (!(runsMax >= 1)) throw new RangeError(`runs: ${runsMax} is not a number >= 1`);
-  assertProtocolOptions('searchProtocol', options);
+  assertProtocolOptions('assertProtocol', options);
   const doubts = new Doubts(options);
   assertScheduleOptions(options);
   const { invariants, eventually, sometimes } = options;

@@ -145,7 +145,7 @@ const optionNames: OptionNames<Search> = {
 
 /** Searches for a schedule that violates an invariant. */
 export function search<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
-  assertTestOptions('search', options, optionNames);
+  assertTestOptions('assertLaws', options, optionNames);
   const doubts = new Doubts(options);
   if (options.laws?.length === 0)
     doubts.add('unchecked', '`laws` is empty, so no invariant is checked', 'laws');

@@ -94,7 +94,7 @@ const optionNames: OptionNames<AnySearch> = {
 export function searchShards<C, R, Q = never, A = never>(
   search: ShardSearch<C, R, Q, A>,
 ): SearchResult<readonly unknown[]> {
-  assertTestOptions('searchShards', search, optionNames);
+  assertTestOptions('assertShardLaws', search, optionNames);
   return runSearch({ ...search, runs: search.runs ?? 100, ...shardCampaign(search as AnySearch) });
 }
 
