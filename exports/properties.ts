@@ -1,7 +1,7 @@
 /** `raftchart/properties`: Raft's invariants, and the search for a schedule that violates one. */
 
 export type { StateMachine } from '../actors/applying/stateMachine.js';
-export { allLaws } from '../properties/laws/allLaws.js';
+export { allLaws, lawsFor } from '../properties/laws/allLaws.js';
 export { clientLaws } from '../properties/laws/clients/clientLaws.js';
 export { diskLaws } from '../properties/laws/disks/diskLaws.js';
 export { electionSafety } from '../properties/laws/raft/electionSafety.js';
