@@ -12,6 +12,7 @@
 
 import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';
 import type { EntryGate, LogAhead } from '../../actors/applying/logAhead.js';
+import type { Steps } from '../../actors/applying/slicing.js';
 import { type AppliedEntry, type IncrementalRestore } from '../../actors/applying/stateMachine.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
 import type {
@@ -50,6 +51,7 @@ import {
 } from './log/sharding/shardTransfer.js';
 import { isClientCall, type Stored } from './model/state/commandCodec.js';
 import { describeInstanceCommand } from './model/state/describeCommand.js';
+import { forecastIds, type IdForecast } from './model/state/ids/idForecast.js';
 import { formatDigest } from './model/state/instance.js';
 import {
   type InstanceChanges,
@@ -202,6 +204,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** Says what takes the most memory, and how to free it. */
   describeUsage(): string {
     return describeUsage(this.#context.store, this.#state.memory?.own);
+  }
+
+  /** Measures the growth of the ids up to `startMs`, the cluster time of this server's start. */
+  forecastIds(startMs: number): Steps<IdForecast> {
+    return forecastIds(this.#context.store.receipts, this.#state.options.idKeptMs, startMs);
   }
 
   /** The memory that the instances take. */

@@ -81,6 +81,10 @@ export class MachinesApp {
     };
   }
 
+  checkIdMemory(): void {
+    this.#process!.checkIdMemory();
+  }
+
   drainActivities(done: () => void): void {
     this.#process!.drainActivities(done);
   }

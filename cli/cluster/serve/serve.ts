@@ -376,6 +376,7 @@ async function runUntilStopped(
   await start()
     .then(() => processContext.app?.markFolder(options.data))
     .catch((error) => isStopping || throwAsCliError(error));
+  processContext.app?.checkIdMemory();
   // This comes after the start, because the objects of a snapshot really are long-lived.
   if (options.machines !== undefined) disablePretenuring();
   const stopReporting = reportStatusChanges(server, supervisor, options.supervised === true);

@@ -349,6 +349,11 @@ export class HostProcess implements KvServer, HasMonitoredSource {
     return this.#groups;
   }
 
+  /** Logs a warning about the whole process. */
+  protected warn(message: string): void {
+    this.#log(this.#options.id, message);
+  }
+
   /** Adds the requests of native clients, to any hosted group, to a timer. */
   protected timeNativeClients(timer: RequestTimer): void {
     for (const group of this.#groups) timer.include(group.clientTimer);

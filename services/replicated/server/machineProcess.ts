@@ -12,11 +12,12 @@
  * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
  * - `dev/`: the development server, which is a single server that reloads its machines.
  */
+import type { Steps } from '../../../actors/applying/slicing.js';
 import type { Surroundings } from '../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { RequestTimer } from '../../../actors/observing/requestTimer.js';
-import type { Clock } from '../../../actors/time/clock.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import { defaultSettings } from '../../../machines/state/settings.js';
 import { defaultDrainMs, HostProcess } from '../../platform/host/hostProcess.js';
@@ -25,6 +26,7 @@ import type { KvServerOptions } from '../../platform/host/serverOptions.js';
 import type { MonitoredSource } from '../../platform/operations/monitoring/source.js';
 import { type ShardedConnection, shardedConnection } from '../client/shardedConnection.js';
 import type { Instances } from '../instances.js';
+import { type IdForecast, idShortageWarning } from '../model/state/ids/idForecast.js';
 import type { Replicated } from '../replicate.js';
 import { GroupDrain } from './groupDrain.js';
 import { machineService } from './machineService.js';
@@ -40,6 +42,8 @@ export class MachineProcess extends HostProcess {
   /** The client of each group, by the group's identity. */
   readonly #clients = new Map<string, GroupClient>();
   readonly #drains: readonly GroupDrain[];
+  readonly #hosted: readonly Instances[];
+  #cancelIdCheck: Cancel | undefined;
   #isStopping = false;
 
   constructor(
@@ -54,6 +58,7 @@ export class MachineProcess extends HostProcess {
       return hosted.at(-1)!;
     });
     super(options, platform, service);
+    this.#hosted = hosted;
     this.#drainMs = options.drainMs ?? defaultDrainMs;
     const electionTimeoutMs =
       options.settings?.electionTimeoutMaxMs ?? defaultSettings.electionTimeoutMaxMs;
@@ -89,8 +94,35 @@ export class MachineProcess extends HostProcess {
     );
   }
 
+  /** Warns once if the ids will outgrow the memory. Call it when the process has started. */
+  checkIdMemory(): void {
+    const steps = this.#idCheckSteps(this.#clock.monotonicMs());
+    const advance = (): void => {
+      if (this.#isStopping) return;
+      const isRestored = this.groupServers.every((it) => it.hasReplayed || it.actor.isStopped);
+      if (!isRestored) this.#cancelIdCheck = scheduleRetry(this.#clock, 'progress', advance);
+      else if (steps.next().done !== true) this.#cancelIdCheck = this.#clock.schedule(0, advance);
+    };
+    this.#cancelIdCheck = scheduleRetry(this.#clock, 'progress', advance);
+  }
+
+  *#idCheckSteps(startedMs: number): Steps<void> {
+    const memory = this.groupServers[0]!.memory.own;
+    if (memory === undefined) return;
+    const uptimeMs = this.#clock.monotonicMs() - startedMs;
+    // All groups are read at once, so that their ids are those which `memory` includes.
+    const pending = this.#hosted.map((instances, index) =>
+      instances.forecastIds(this.groupServers[index]!.actor.wallMs() - uptimeMs),
+    );
+    const forecasts: IdForecast[] = [];
+    for (const steps of pending) forecasts.push(yield* steps);
+    const warning = idShortageWarning(forecasts, memory);
+    if (warning !== undefined) this.warn(warning);
+  }
+
   override stop(done: () => void): void {
     this.#isStopping = true;
+    this.#cancelIdCheck?.();
     for (const client of this.#clients.values()) void client.stop(stoppedReason);
     const stopDrains = (): void => this.#drains.forEach((drain) => drain.stop());
     stopDrains();

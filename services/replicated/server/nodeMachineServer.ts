@@ -60,6 +60,7 @@ export async function startMachineServer(
   });
   const stopLogging = startLogging(process);
   await promisify((done: (error: Error | undefined) => void) => process.start(done))();
+  process.checkIdMemory();
   const server = serverOf(process, stopLogging);
   return Object.assign(server, machines.clientMethods(server));
 }

@@ -248,6 +248,11 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     return lastApplied < (this.#replayEndIndex ?? knownCommitIndex);
   }
 
+  /** Whether the server has heard what was committed before it started, and has applied it. */
+  get hasReplayed(): boolean {
+    return !this.isReplaying && this.#replayEndIndex !== undefined;
+  }
+
   /** Memory used by this group's data, in bytes. */
   get heldBytes(): number {
     return this.#store.heldBytes();

@@ -30,6 +30,11 @@ const spareRecordsMin = 4;
 /** The memory of a record without details, with its slots, in a segment that is almost sparse. */
 export const bytesPerReceipt = 56;
 
+/** Returns the memory that `count` records may take, if they have this length together. */
+export function bytesOfRecords(count: number, length: number): number {
+  return bytesPerReceipt * count + (length - plainRecordBytes * count) / usedFractionMin;
+}
+
 interface Segment {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -61,8 +66,7 @@ export class ReceiptQueue {
 
   /** The memory that the records may take, in bytes. */
   get bytes(): number {
-    const detailBytes = this.#length - plainRecordBytes * this.#count;
-    return bytesPerReceipt * this.#count + Math.ceil(detailBytes / usedFractionMin);
+    return Math.ceil(bytesOfRecords(this.#count, this.#length));
   }
 
   get allocatedBytes(): number {

@@ -41,7 +41,7 @@ export interface Receipt {
 export const plainRecordBytes = 30;
 
 /** The length of a digest, which follows the plain record. */
-const digestBytes = 5;
+export const digestBytes = 5;
 
 const fields = { at: 16, index: 22, flags: 28, count: 29, version: 30, hash: 31 } as const;
 const flags = { isHandled: 1, isCreated: 2, hasDetails: 4, hasDigest: 8 } as const;

@@ -9,6 +9,7 @@
  * - `receiptRecord.ts` packs a receipt, with the hash of `idHash.ts` in place of its id.
  * - `receiptQueue.ts` stores and finds the records of one shard.
  * - `idExpiry.ts` runs on the leader, and decides when ids expire and when new ones are refused.
+ * - `idForecast.ts` tells a starting server whether the ids will outgrow its memory.
  * - `textReceipts.ts` has the receipts from below feature level 7, until they expire.
  *
  * Invariant: only log entries remove receipts, so servers agree whatever their options and memory.
@@ -48,6 +49,8 @@ export interface ExpireIdsCommand {
   readonly count: number;
   /** Whether new ids are refused from here on. If it is absent, that does not change. */
   readonly isFull?: boolean;
+  /** Set by a leader of release 0.8.0 that shortened `keptMs` because memory was short. */
+  readonly isEarly?: boolean;
 }
 
 type Serves = (shard: number) => boolean;
@@ -63,6 +66,8 @@ const noBytes: Uint8Array = new Uint8Array(0);
 
 export class Receipts {
   readonly texts: TextReceipts;
+  /** The timestamp of the newest receipt that is known to have expired early. Not replicated. */
+  forgottenUntilMs = Number.NEGATIVE_INFINITY;
   readonly #base: Receipts | undefined;
   readonly #queues = new Map<number, ReceiptQueue>();
   #isFull = false;
@@ -172,11 +177,13 @@ export class Receipts {
   }
 
   /** Skips the shards that the group does not serve, because a move may be reading them. */
-  expire({ keptMs, count, isFull }: ExpireIdsCommand, logTimeMs: number, serves: Serves): void {
+  expire(command: ExpireIdsCommand, logTimeMs: number, serves: Serves): void {
+    const { keptMs, count, isFull, isEarly } = command;
     const times = this.#expiryTimes(keptMs, serves);
     for (let left = Math.min(count, receiptLimits.expiredPerEntryMax); left > 0; left--) {
       const number = indexOfMin(times);
       if (times[number]! > logTimeMs) break;
+      if (isEarly === true) this.forgottenUntilMs = times[number]! - keptMs;
       if (number === queueCount) this.texts.shift();
       else this.#change(number, (queue) => queue.shift());
       times[number] = this.#expiryMsOf(number, keptMs);
@@ -218,6 +225,11 @@ export class Receipts {
     };
   }
 
+  /** Returns the packed records of all but the brief ids, in parts that never change. */
+  lastingRecords(): readonly Uint8Array[] {
+    return [...this.#queues].flatMap(([number, it]) => (number < shardCount ? it.freeze() : []));
+  }
+
   /** Returns the lines with a shard's packed receipts. A line that is not called costs nothing. */
   *linesOfShard(shard: number): Iterable<() => string> {
     for (const number of queuesOf(shard))
@@ -229,8 +241,11 @@ export class Receipts {
     const { receipt, ids, idShortage } = line as Readonly<Record<string, unknown>>;
     if (Array.isArray(ids)) return this.#restoreRecords(ids[0], ids[1]);
     if (isReceipt(receipt)) this.texts.add(receipt);
-    else if (idShortage) this.#isFull = Reflect.get(idShortage, 'isFull') === true;
-    else return false;
+    else if (idShortage) {
+      const { isFull, forgottenUntilMs } = idShortage as Readonly<Record<string, unknown>>;
+      this.#isFull = isFull === true;
+      if (isCount(forgottenUntilMs)) this.forgottenUntilMs = forgottenUntilMs;
+    } else return false;
     return true;
   }
 
