@@ -22,6 +22,11 @@ export const serversMax = 9;
 export const hostedGroupsMax = 8;
 /** In a cluster run by `raftchart start`, a server's Raft port is its Redis port plus this. */
 export const raftPortOffset = 100;
+/**
+ * The default port of a server's live view is its Redis port plus this. It follows the Raft ports
+ * of all groups, and leaves room for other clusters that begin 10 or 200 ports higher.
+ */
+export const liveViewPortOffset = 190;
 
 const serverIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u;
 

@@ -49,6 +49,7 @@ import {
   hostedGroupsMax,
   indexValue,
   listenAddressValue,
+  liveViewPortOffset,
   memorySizeValue,
   serverCountValue,
   serverIdValue,
@@ -151,7 +152,12 @@ function addStart(raftchart: Command, actions: Actions): void {
       '--client-token-file <file>',
       'file with the secret of the Raft port; default: the password',
     )
-    .addOption(httpOption('the next servers use the next ports; default: off'))
+    .addOption(
+      httpOption(
+        'the next servers use the next ports; ' +
+          `default: ${liveViewPortOffset} above --port on loopback, or off with any secret`,
+      ),
+    )
     .addOption(logFormatOption('print log lines in this format instead of the table'))
     .addOption(logLevelOption());
   addLiveViewOptions(start);

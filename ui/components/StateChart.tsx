@@ -57,7 +57,7 @@ export function StateChart(props: StateChartProps): JSX.Element {
         const count = counts && (Object.hasOwn(counts, path) ? counts[path]! : 0);
         const isOn = isActive(path) || Boolean(count);
         const alertCount = Object.hasOwn(alerts, path) ? alerts[path]! : 0;
-        const isSolid = active.includes(path) || (path === selected && !hasChildren(path));
+        const isSolid = (active.includes(path) || path === selected) && !hasChildren(path);
         const wasActive = props.trail?.some((states) => states.some((it) => isWithin(it, path)));
         const countText = count?.toLocaleString('en') ?? '';
         const alertText = alertCount > 0 ? `, ${alertCount} failed or retrying` : '';

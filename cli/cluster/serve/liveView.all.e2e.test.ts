@@ -13,6 +13,7 @@ import {
   openPage,
 } from '../../../ui/testSupport/browser.fixture.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
+import { liveViewPortOffset, raftPortOffset } from '../../optionValues.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 
 const token = 'a-token-of-the-tests';
@@ -134,6 +135,33 @@ describe('the live view', () => {
       await expectAccessible(page, 'silent');
       run.signal('SIGCONT');
       await shows(page, 'h1', /^Serving/u);
+      await page.close();
+    },
+  );
+
+  it(
+    'shows three statecharts elect a leader after a plain start',
+    needs(chromiumProgram),
+    async () => {
+      const offsets = [0, raftPortOffset, liveViewPortOffset];
+      const port = await freeBasePort(offsets.flatMap((it) => [it, it + 1, it + 2]));
+      const run = workspace.run('start', `--port=${port}`);
+      const [, url] = await run.printed(/^raftchart: live view at (\S+)\n[^]*all servers are up/u);
+      const [, election] = await run.printed(/npx raftchart (transfer --connect \S+)/u);
+      const origins = [1, 2].map((n) => `http://127.0.0.1:${port + liveViewPortOffset + n}`);
+      const page = await open(url!, origins);
+      const charts = (role: string) =>
+        page.getByRole('img', { name: new RegExp(`^Statechart of s\\d: ${role}$`, 'u') });
+      const settledLeader = () =>
+        eventually(async () => {
+          expect([await charts('leader').count(), await charts('follower').count()]).toEqual([
+            1, 2,
+          ]);
+          return charts('leader').getAttribute('aria-label');
+        });
+      const first = await settledLeader();
+      expect(await workspace.run(...election!.split(' ')).ended).toBe(0);
+      await eventually(async () => expect(await settledLeader()).not.toBe(first));
       await page.close();
     },
   );

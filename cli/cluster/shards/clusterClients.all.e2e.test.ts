@@ -5,7 +5,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { clusterClientsContract } from '../../../services/kv/testSupport/clusterClients.contract.js';
 import { eventually } from '../../../testSupport/eventually.js';
 import { freeBasePort } from '../../freePorts.js';
-import { raftPortOffset } from '../../optionValues.js';
+import { liveViewPortOffset, raftPortOffset } from '../../optionValues.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { groupPortOffset } from '../client/groupPorts.js';
 
@@ -18,7 +18,11 @@ beforeAll(async () => {
   workspace = new TempWorkspace();
   const raftOffsets = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
   const port = await freeBasePort(
-    [0, 1, 2].flatMap((i) => [i, ...raftOffsets.map((offset) => i + offset)]),
+    [0, 1, 2].flatMap((i) => [
+      i,
+      i + liveViewPortOffset,
+      ...raftOffsets.map((offset) => i + offset),
+    ]),
   );
   ports = [port, port + 1, port + 2];
   workspace.run('start', '--groups', '3', '--port', String(port));

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ShardsReport } from '../../../services/platform/sharding/admin/shardsReport.js';
 import { eventually } from '../../../testSupport/eventually.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
-import { raftPortOffset } from '../../optionValues.js';
+import { liveViewPortOffset, raftPortOffset } from '../../optionValues.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { type CommandResult, runInProcess } from '../../testSupport/inProcess.fixture.js';
 import { groupPortOffset } from '../client/groupPorts.js';
@@ -19,7 +19,11 @@ beforeAll(async () => {
   const raftOffsets = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
   // Reserves ports for a fourth server, which joins later.
   port = await freeBasePort(
-    [0, 1, 2, 3].flatMap((i) => [i, ...raftOffsets.map((offset) => i + offset)]),
+    [0, 1, 2, 3].flatMap((i) => [
+      i,
+      i + liveViewPortOffset,
+      ...raftOffsets.map((offset) => i + offset),
+    ]),
   );
   run = workspace.run('start', '--groups', '3', '--port', String(port));
   client = new Redis(port);

@@ -7,7 +7,7 @@ import type { MembersChange } from '../../../actors/membersFormat.js';
 import type { KvReport } from '../../../services/platform/host/group/serverReport.js';
 import { eventually } from '../../../testSupport/eventually.js';
 import { freeBasePort } from '../../freePorts.js';
-import { raftPortOffset } from '../../optionValues.js';
+import { liveViewPortOffset, raftPortOffset } from '../../optionValues.js';
 import { CheckedLoad } from '../../testSupport/checkedLoad.fixture.js';
 import { mainPath } from '../../testSupport/commandRun.fixture.js';
 import { redisClient, testWorkspace } from '../../testSupport/processes.fixture.js';
@@ -32,7 +32,9 @@ it.each([false, true])(
   async (hasLeases) => {
     const workspace = testWorkspace();
     const { folder } = workspace;
-    const basePort = await freeBasePort([0, 1, 2, 3].flatMap((n) => [n, n + raftPortOffset]));
+    const basePort = await freeBasePort(
+      [0, 1, 2, 3].flatMap((n) => [n, n + raftPortOffset, n + liveViewPortOffset]),
+    );
     const portOf = (id: string) => basePort + Number(id.slice(1)) - 1;
     const addressOf = (id: string) => `127.0.0.1:${portOf(id) + raftPortOffset}`;
     const env = hasLeases ? leaseEnvironment(folder) : {};

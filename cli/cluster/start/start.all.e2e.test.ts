@@ -2,17 +2,17 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { Redis } from 'ioredis';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, hangTimeoutMs } from '../../../testSupport/eventually.js';
-import { freeBasePort } from '../../freePorts.js';
-import { raftPortOffset } from '../../optionValues.js';
+import { freeBasePort, probePort } from '../../freePorts.js';
+import { liveViewPortOffset, raftPortOffset } from '../../optionValues.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { sendRedisCommands } from '../client/redisClient.js';
 import { clusterPlan } from '../config/localClusterLayout.js';
 import { bootstrapCluster } from './bootstrapCluster.js';
 
 /** The ports that `start` needs for three servers, as offsets from `--port`. */
-const neededPorts = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset]);
+const neededPorts = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset, i + liveViewPortOffset]);
 
 let workspace: TempWorkspace;
 let port: number;
@@ -153,6 +153,67 @@ describe('raftchart start', () => {
     clients.push(allowed);
     expect(await allowed.set('key', 'value')).toBe('OK');
     expect(run.stdout).not.toContain('secret');
+  });
+});
+
+describe('the live view of raftchart start', () => {
+  const urlOf = (server: number) => `http://127.0.0.1:${port + liveViewPortOffset + server - 1}/`;
+  const firstLineOf = ({ stdout }: CommandRun) => stdout.split('\n', 1)[0]!;
+  const isListening = async (offset: number) => (await probePort(port + offset)) !== undefined;
+
+  it('is printed first, is served by every server, and accepts no changes', async () => {
+    const run = start();
+    await waitUntilUp(run);
+    expect(firstLineOf(run)).toBe(`raftchart: live view at ${urlOf(1)}`);
+    for (const server of [1, 2, 3])
+      expect(await (await fetch(urlOf(server))).text()).toContain('raftchart live view');
+    expect((await fetch(`${urlOf(1)}actors/send`, { method: 'POST' })).status).toBe(404);
+  });
+
+  it('is left out, in one line, if one of its ports is taken', async () => {
+    const takenPort = port + liveViewPortOffset + 1;
+    const blocker = createServer();
+    onTestFinished(() => void blocker.close());
+    await new Promise<void>((resolve) => blocker.listen(takenPort, '127.0.0.1', resolve));
+    const run = start();
+    await waitUntilUp(run);
+    expect(run.stdout.match(/^.*(?:view|http).*$/gmu)).toEqual([
+      `raftchart: no live view, as port ${takenPort} is not free; choose another with --http`,
+    ]);
+    expect(await client(1).set('key', 'value')).toBe('OK');
+    expect(await isListening(liveViewPortOffset)).toBe(false);
+  });
+
+  it.each([
+    '--password=secret',
+    '--password=secret --http-token=a-token-of-the-tests',
+    '--acl-file=users.acl --client-token-file=token',
+  ])('opens no port with %s', async (flags) => {
+    writeFileSync(path.join(workspace.folder, 'users.acl'), 'user ann on >secret ~* +@all\n');
+    writeFileSync(path.join(workspace.folder, 'token'), 'a-client-token-of-the-tests');
+    const run = start('--servers=1', ...flags.split(' '));
+    await waitUntilUp(run);
+    expect(run.stdout).not.toMatch(/view|http/u);
+    expect(await isListening(liveViewPortOffset)).toBe(false);
+  });
+
+  it('is a log line like any other with --log-format json', async () => {
+    const run = start('--servers=1', '--log-format=json');
+    await run.printed(/leader in term.*\n/u);
+    const records = run.stdout.match(/.*\n/gu)!.map((line) => JSON.parse(line));
+    expect(records[0].message).toBe(`raftchart: live view at ${urlOf(1)}`);
+  });
+
+  it.each([10, 200])('leaves room for a cluster %i ports higher', async (distance) => {
+    const offsets = [0, distance];
+    const ownPorts = [0, raftPortOffset, liveViewPortOffset];
+    port = await freeBasePort(offsets.flatMap((offset) => ownPorts.map((it) => offset + it)));
+    for (const offset of offsets) {
+      const flags = ['--servers=1', `--port=${port + offset}`, `--data=data${offset}`];
+      const run = workspace.run('start', ...flags);
+      await waitUntilUp(run);
+      expect(firstLineOf(run)).toContain(`:${port + offset + liveViewPortOffset}/`);
+    }
   });
 });
 

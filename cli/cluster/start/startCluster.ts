@@ -43,9 +43,10 @@ import { bootstrapGroups, countExistingGroups, resolveGroupCount } from './boots
 import { ClusterLog } from './clusterLog.js';
 import type { ServerRow } from './clusterTable.js';
 import { leaderRow } from './display.js';
+import { planLiveView } from './planLiveView.js';
 
 export interface StartOptions extends PlanOptions, LogFlags, ServerSettings {
-  /** The HTTP address of the first server, for live view, metrics and probes. Default: none. */
+  /** The first server's address for live view, metrics and probes. Default: `planLiveView`. */
   readonly http?: Address;
   /** Number of Raft groups. Default: the number in the existing data. */
   readonly groups?: number;
@@ -79,11 +80,13 @@ export async function startCluster(options: StartOptions): Promise<void> {
   const { isNew, lost } = hasStoredPlan
     ? { isNew: false, lost: [] }
     : await bootstrapCluster(fullPlan);
-  const plan = lost.length === 0 ? fullPlan : planWithoutServers(fullPlan, lost);
+  const presentPlan = lost.length === 0 ? fullPlan : planWithoutServers(fullPlan, lost);
+  const { plan, line: viewLine } = await planLiveView(presentPlan, options);
   assertCanAddGroups(plan, groups - existingGroups);
   const missingDataLines = await bootstrapGroups(plan, groups, options.groups !== undefined);
   if (isStopped) return;
   const display = new ClusterLog({ ...plan, groups }, options);
+  if (viewLine !== undefined) display.printLine(viewLine);
   const newClusterText = isNew ? 'a new cluster, ' : '';
   const ids = plan.servers.map(({ id }) => id).join(', ');
   display.printLine(`raftchart: starting ${ids}: ${newClusterText}data in ${plan.folder}`);
@@ -111,10 +114,13 @@ function abortBootstrap(): void {
 function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
   const firstPort = servers[0]!.redisPort;
   const lastPort = servers.at(-1)!.redisPort;
+  const addresses = servers.map(({ redisPort }) => `${loopback}:${redisPort}`);
+  const connect = `--connect ${addresses.join()}`;
   return [
     '',
     `  redis-cli -p ${firstPort} SET greeting hello`,
     `  redis-cli -p ${lastPort} GET greeting          any server accepts any command`,
+    ...(servers.length > 1 ? [`  npx raftchart transfer ${connect}   starts an election`] : []),
     ...(groups > 1 ? [`  raftchart shards status --connect ${loopback}:${firstPort}`] : []),
     ...servers.flatMap(({ id, http }) =>
       http === undefined

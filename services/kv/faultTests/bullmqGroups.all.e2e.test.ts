@@ -2,7 +2,7 @@
 import { afterAll, expect, it } from 'vitest';
 import { groupPortOffset } from '../../../cli/cluster/client/groupPorts.js';
 import { freeBasePort } from '../../../cli/freePorts.js';
-import { raftPortOffset } from '../../../cli/optionValues.js';
+import { liveViewPortOffset, raftPortOffset } from '../../../cli/optionValues.js';
 import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
 import { eventually } from '../../../testSupport/eventually.js';
@@ -15,7 +15,11 @@ const workspace = new TempWorkspace();
 afterAll(() => workspace.remove());
 
 it('BullMQ loses no job while its slot moves through three groups', async () => {
-  const offsets = [0, ...[0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset)];
+  const offsets = [
+    0,
+    liveViewPortOffset,
+    ...[0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset),
+  ];
   const port = await freeBasePort([0, 1, 2].flatMap((i) => offsets.map((offset) => i + offset)));
   const ports = [port, port + 1, port + 2];
   workspace.run('start', '--groups=3', `--port=${port}`);

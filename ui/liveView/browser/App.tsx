@@ -8,7 +8,7 @@ import { type History, historyMs } from '../history.js';
 import type { Connection } from './connection.js';
 import { clockText, countText, durationText } from './formats.js';
 import { Graph } from './Graph.js';
-import { GroupsPanels, ServerPanels } from './GroupPanels.js';
+import { GroupsPanels, RoleCharts, ServerPanels } from './GroupPanels.js';
 import { MachinePanels } from './MachinePanels.js';
 import { PageTabs } from './PageTabs.js';
 
@@ -100,6 +100,7 @@ function Panels(props: { frame: LiveFrame; history: History; nowMs: number }): J
   const viewer = frame.servers.join(', ');
   return (
     <>
+      <RoleCharts group={selected} />
       <ServerPanels group={selected} history={history} range={range} />
       <Graph
         {...shared}

@@ -6,11 +6,37 @@ import type {
   LiveMember,
 } from '../../../services/platform/operations/monitoring/live/liveFrame.js';
 import { Cluster } from '../../components/Cluster.js';
+import { serverChartLayout } from '../../components/chartLayout.js';
 import { Card, Table } from '../../components/panels.js';
+import { StateChart } from '../../components/StateChart.js';
 import { Timeline } from '../../components/Timeline.js';
 import type { Interval } from '../../components/timelineTypes.js';
 import type { History } from '../history.js';
 import { clockText, countText, durationText } from './formats.js';
+
+/** Shows each server of a group as its statechart. A frame has the roles, but no inner states. */
+export function RoleCharts({ group }: { readonly group: LiveGroup }): JSX.Element {
+  const note = 'to see an election, run “npx raftchart transfer”, or stop the leader';
+  return (
+    <Card title="Statecharts" note={group.members.length > 1 ? note : undefined} class="charts">
+      <div>
+        {group.members.map((member) => (
+          <figure key={member.id}>
+            <figcaption class={member.absence === undefined ? '' : 'fault'}>
+              <strong>{member.id}</strong> {stateText(member)}
+            </figcaption>
+            <StateChart
+              layout={serverChartLayout}
+              label={`Statechart of ${member.id}: ${member.absence ?? member.role}`}
+              active={member.absence === undefined ? [member.role] : []}
+              term={member.term}
+            />
+          </figure>
+        ))}
+      </div>
+    </Card>
+  );
+}
 
 /** Shows one group as a ring, as lanes over time, and as a table. */
 export function ServerPanels(props: {
