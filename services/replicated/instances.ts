@@ -208,7 +208,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   /** Measures the growth of the ids up to `startMs`, the cluster time of this server's start. */
   forecastIds(startMs: number): Steps<IdForecast> {
-    return forecastIds(this.#context.store.receipts, this.#state.options.idKeptMs, startMs);
+    return forecastIds(this.#context.store, this.#state.options.idKeptMs, startMs);
   }
 
   /** The memory that the instances take. */

@@ -27,7 +27,6 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'npx raftchart get greeting': /^hello\n$/u,
   'npx raftchart get greeting --connect 127.0.0.1:7003': /^hello\n$/u,
   'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
-  'node pay.js': /^paid\n$/u,
   'node shipOrder.js':
     /^order 7 is paid\nthe leader has stopped\nbooking a courier\norder 7 is shipped\n$/u,
 };

@@ -5,12 +5,22 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
 import { eventually } from '../../../testSupport/eventually.js';
+import { createMonitoringHandler } from '../../platform/operations/monitoring/nodeMonitoringHandler.js';
 import { replicate } from '../replicate.js';
+import type { MachineServer } from './machineServer.js';
 import { serveMachines } from './nodeServeMachines.js';
 import { patient, singleMember, stoppedLater } from './testSupport/localServer.fixture.js';
 
 const hourMs = 3_600_000;
 const machines = replicate({ order: createMachine({ on: { pay: {} } }) });
+
+async function waitUntilBalanced(server: MachineServer): Promise<void> {
+  const monitoring = createMonitoringHandler(server);
+  await eventually(async () =>
+    expect((await monitoring.metrics()).match(/^raftchart_shards\{.* 128$/gmu)).toHaveLength(2),
+  );
+  monitoring.close();
+}
 
 /** Leaves 2,400 ids of the past day in two groups. They take 150 kB, and a week takes 1.05 MB. */
 async function writeFolder() {
@@ -23,6 +33,7 @@ async function writeFolder() {
   for (; hoursAgo > 0; hoursAgo--) {
     const bootstrap = hoursAgo === 24;
     const server = stoppedLater(await serveMachines(machines, { ...options, bootstrap }));
+    if (bootstrap) await waitUntilBalanced(server);
     const pay = (_: unknown, n: number) =>
       server
         .actor('order', `${n % 20}`)

@@ -26,7 +26,7 @@ function receiptsOf(loads: readonly Load[], isBrief = false): Receipts {
 }
 
 const forecastOf = (receipts: Receipts, keptMs = idKeptMsDefault) =>
-  finishSteps(forecastIds(receipts, keptMs, nowMs));
+  finishSteps(forecastIds({ receipts, serves: () => true }, keptMs, nowMs));
 
 function expectRate(receipts: Receipts, perHour: number, keptMs?: number): void {
   const measured = (forecastOf(receipts, keptMs).bytesPerMs * hourMs) / idBytes;
@@ -46,6 +46,11 @@ describe('the rate of ids', () => {
   ])('is right for %s', (_, perHour, ...loads) => expectRate(receiptsOf(loads), perHour));
 
   it('ignores brief ids', () => expectRate(receiptsOf([[24, 0, 120]], true), 0));
+
+  it('ignores the shards that have moved to another group', () => {
+    const store = { receipts: receiptsOf([[24, 0, 120]]), serves: () => false };
+    expect(finishSteps(forecastIds(store, idKeptMsDefault, nowMs)).bytesPerMs).toBe(0);
+  });
 
   it('is right for a retention of less than a day', () =>
     expectRate(receiptsOf([[2, 0, 600]]), 600, 2 * hourMs));

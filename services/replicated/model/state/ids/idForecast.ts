@@ -11,9 +11,10 @@
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import type { ProcessMemory } from '../../../../platform/operations/memory/processMemory.js';
+import type { InstanceStore } from '../instanceStore.js';
 import { bytesOfRecords } from './receiptQueue.js';
 import { digestBytes, lengthAt, plainRecordBytes, timeAt, viewOf } from './receiptRecord.js';
-import { type Receipts, receiptLimits } from './receipts.js';
+import { receiptLimits } from './receipts.js';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -35,11 +36,11 @@ export interface IdForecast {
 
 /** Measures the ids that are stored at the time of this call. Each step reads one segment. */
 export function forecastIds(
-  receipts: Receipts,
+  { receipts, serves }: Pick<InstanceStore, 'receipts' | 'serves'>,
   keptMs: number,
   startMs: number,
 ): Steps<IdForecast> {
-  return measure(receipts.lastingRecords(), receipts.forgottenUntilMs, keptMs, startMs);
+  return measure(receipts.lastingRecords(serves), receipts.forgottenUntilMs, keptMs, startMs);
 }
 
 /** The rate ignores the ids since `untilMs`, as they may follow a long downtime. */

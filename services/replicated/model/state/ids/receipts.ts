@@ -225,9 +225,14 @@ export class Receipts {
     };
   }
 
-  /** Returns the packed records of all but the brief ids, in parts that never change. */
-  lastingRecords(): readonly Uint8Array[] {
-    return [...this.#queues].flatMap(([number, it]) => (number < shardCount ? it.freeze() : []));
+  /**
+   * Returns the packed records of all but the brief ids, in parts that never change. It skips the
+   * shards that the group does not serve, because two groups hold them during a move.
+   */
+  lastingRecords(serves: Serves): readonly Uint8Array[] {
+    return [...this.#queues].flatMap(([number, queue]) =>
+      number < shardCount && serves(number) ? queue.freeze() : [],
+    );
   }
 
   /** Returns the lines with a shard's packed receipts. A line that is not called costs nothing. */
