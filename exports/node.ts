@@ -52,8 +52,9 @@ export type { Monitorable } from '../services/platform/operations/monitoring/sou
 export { aclFile } from '../services/platform/redis/nodeAclFile.js';
 export type { FeedPage } from '../services/replicated/client/feedTypes.js';
 export type { ReplicatedLogic } from '../services/replicated/client/replicatedLogic.js';
-export type { Client } from '../services/replicated/clientTypes.js';
+export type { Client, HasMachines } from '../services/replicated/clientTypes.js';
 export type { InstanceCounts } from '../services/replicated/reads/listing/scanInstances.js';
+export type { Replicated } from '../services/replicated/replicate.js';
 export { connect } from '../services/replicated/server/client/nodeConnect.js';
 export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';
 export {

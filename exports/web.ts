@@ -1,6 +1,11 @@
 /** `raftchart/web`: an HTTP handler and its client, for using replicated actors from a browser. */
 
-export { RaftError, type RaftErrorCode, type RejectionReason } from '../actors/raftError.js';
+export {
+  RaftError,
+  type RaftErrorCode,
+  type RejectionReason,
+  type SchemaIssue,
+} from '../actors/raftError.js';
 export type { OutcomeType } from '../machines/state/outcome.js';
 export type { WebRequest } from '../services/platform/operations/http/httpExchange.js';
 export type { ResultOptions } from '../services/replicated/client/resultCall.js';

@@ -258,10 +258,12 @@ class Competition {
       hasRoom = context.ready.length > 0;
     } else check(claims.length <= this.#permits, 'there are too many owners');
     if (this.#recipe === 'cron') {
-      const [{ missed, graceMs }, lateMs] = [this.#cronOptions, nowMs % periodMs];
+      const { missed, graceMs, delivery } = this.#cronOptions;
+      const mayRun = (tickMs: number): boolean => missed === 'once' || nowMs - tickMs <= graceMs!;
+      const latestMs = nowMs - (nowMs % periodMs);
       hasRoom &&=
-        context.owedMs > 0 ||
-        (context.lastMs < nowMs - lateMs && (missed === 'once' || lateMs <= graceMs!));
+        (context.owedMs > 0 && (delivery !== undefined || mayRun(context.owedMs))) ||
+        (context.lastMs < latestMs && mayRun(latestMs));
     }
     check(
       !hasRoom || this.#waiting.length === 0,

@@ -7,20 +7,19 @@ import { localServer } from './testSupport/localServer.fixture.js';
 
 const machines = replicate({ cart: createMachine({}) });
 
-describe.each(['admin', 'redis'])('serveMachines with the options named %s', (prefix) => {
+describe('serveMachines', () => {
   it('opens the admin port, and names it in its errors', async () => {
     const { server, options, adminPort } = await localServer(machines);
     await server.stop();
     const base = {
       ...options,
       bootstrap: false,
-      adminPort: undefined,
-      [`${prefix}Port`]: adminPort,
+      adminPort,
     };
-    await expect(
-      serveMachines(machines, { ...base, [`${prefix}Host`]: '0.0.0.0' }),
-    ).rejects.toThrow(/^clients on 0.0.0.0 .* no password/u);
-    await expect(serveMachines(machines, { ...base, [`${prefix}Tls`]: {} })).rejects.toThrow(
+    await expect(serveMachines(machines, { ...base, adminHost: '0.0.0.0' })).rejects.toThrow(
+      /^clients on 0.0.0.0 .* no password/u,
+    );
+    await expect(serveMachines(machines, { ...base, adminTls: {} })).rejects.toThrow(
       'TLS for admin clients',
     );
     const restarted = await serveMachines(machines, base);
