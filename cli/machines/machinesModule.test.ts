@@ -11,6 +11,7 @@ it.each([
   ['empty.mjs', 'export const size = 1;', 'exports no machines'],
   ['named.mjs', 'export const all = Object.assign(() => {}, { upgrade() {} });', 'as all; name it'],
   ['throws.mjs', 'throw new Error("no database");', /cannot be loaded: .*no database/u],
+  ['lines.mjs', 'throw new Error("invalid:\\n- PORT");', 'cannot be loaded: invalid: - PORT'],
   ['missing.mjs', undefined, 'there is no file'],
 ])('says why %s cannot be served', async (name, source, message) => {
   const file = path.join(folder, name);

@@ -303,11 +303,10 @@ describe('the search of replicated actors', () => {
       on: { book: { actions: assign({ cents: ({ event }) => event['cents'] }) } },
     });
     const book = (old: any) => ({ type: 'book', cents: 100 * old.cents });
+    const migratePayloads = { ledger: { events: { book } } };
+    const machines = replicate({ ledger }, { version: 2, migratePayloads });
     const { found } = searchActors({
-      machines: replicate(
-        { ledger },
-        { version: 2, migratePayloads: { ledger: { events: { book } } } },
-      ),
+      machines,
       command: fc.constant({
         machine: 'ledger' as const,
         key: 'a',

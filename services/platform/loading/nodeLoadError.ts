@@ -14,6 +14,10 @@ const timeoutMs = 20_000;
 
 /** Describes in one line why a module cannot be loaded, with the source location if known. */
 export function describeLoadError(file: string, cause: unknown): string {
+  return locatedMessageOf(file, cause).replace(/\s*\n\s*/gu, ' ');
+}
+
+function locatedMessageOf(file: string, cause: unknown): string {
   const locatedError = addErrorLocation(cause);
   if (locatedError !== cause || !(cause instanceof SyntaxError))
     return locatedError instanceof Error ? locatedError.message : String(locatedError);

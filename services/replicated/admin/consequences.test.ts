@@ -3,6 +3,7 @@ import { assign, createMachine, raise, spawnChild } from 'xstate';
 import { recordedAt, StoredCharts } from '../model/state/storedCharts.js';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';
+import { at } from '../step/deadline.js';
 import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
@@ -42,6 +43,14 @@ it.each([
   [{ invoke }, { type: 'final' }, ['5 move from open to open (done)', '5 cancel the actor bill']],
 ])('the edit from %j to %j has the consequences %j', async (old, next, expected) => {
   expect((await plan(chart(old), chart(next))).lines).toEqual(expected);
+});
+
+it('a deadline that moves is not cancelled', async () => {
+  const endingAt = (endMs: number) =>
+    chart({ after: { end: 'late' } }).provide({ delays: { end: at(() => endMs) } });
+  expect((await plan(endingAt(1e13), endingAt(0))).lines).toEqual([
+    '5 fire the timer after end in open',
+  ]);
 });
 
 it('the timers that it says fire at once do so in the deploy', async () => {

@@ -7,7 +7,7 @@
  */
 import type { Packed } from '../model/packing/pack.js';
 import { type PackedState, parseState } from '../model/packing/packedState.js';
-import { parseAddress } from '../model/state/instance.js';
+import { firstNumberOf, parseAddress } from '../model/state/instance.js';
 import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
 import { accessText, initialFieldsOf, lackedFields } from '../step/adapting/contextFields.js';
 import { withActivityActors } from '../step/evaluation/actorSystem.js';
@@ -153,9 +153,10 @@ function workOf(instance: DraftBase, state: PackedState): Map<string, Work> {
   for (const it of withActivityActors({ key: '', state, timers, activities }).state.actors ?? [])
     if (!it.hasEnded)
       work.set(`actor ${it.number}`, { name: nameOf(it), value: stateText(it.state?.value) });
-  for (const { number, event, dueMs } of timers) {
+  for (const timer of timers) {
+    const { event, dueMs } = timer;
     const name = timerText(String(Object(event).type));
-    if (event !== undefined) work.set(`timer ${number}`, { name, dueMs });
+    if (event !== undefined) work.set(`timer ${firstNumberOf(timer)}`, { name, dueMs });
   }
   return work;
 }

@@ -294,7 +294,7 @@ class InstanceProxy {
         const end = await waitForEnd({ connection, query, clock, signal, read }, after);
         return end && this.#snapshotAfter(end);
       },
-      (signal) => this.#query({ signal }, { isRead: true }),
+      (signal) => this.#query({ signal, timeoutMs: Infinity }, { isRead: true }),
     ));
   }
 

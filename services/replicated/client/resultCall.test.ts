@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events';
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
 import { createTestCluster } from '../../../testing/cluster/createTestCluster.js';
+import { slow } from '../../../testSupport/sampling.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { errands } from '../testSupport/errands.fixture.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
@@ -172,4 +173,21 @@ it('tells a finished instance that was removed from one that never began', async
   await cluster.settled(logic.execute({ type: 'finish' }));
   await cluster.advance(1_000);
   await expect(cluster.settled(logic.result())).rejects.toMatchObject({ reason: 'ended' });
+});
+
+it('reports a used key also if an outage begins between its reads', slow, async () => {
+  for (let delayMs = 0; delayMs <= 12; delayMs++) {
+    const cluster = createTestCluster({ servers: 3, seed: 1, stateMachine: errands });
+    const logic = errands.actor(cluster, 'brief', 'k');
+    await cluster.settled(logic.start({ input }));
+    await cluster.settled(logic.execute({ type: 'finish' }));
+    await cluster.advance(1_000);
+    const result = logic.result().catch((error: unknown) => error);
+    await cluster.advance(delayMs);
+    cluster.partition(['s1'], ['s2'], ['s3']);
+    await cluster.advance(20_000);
+    cluster.heal();
+    expect(await cluster.settled(result)).toMatchObject({ reason: 'ended' });
+    await cluster.stop();
+  }
 });

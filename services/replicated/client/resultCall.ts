@@ -111,7 +111,7 @@ export class ResultCalls {
     try {
       await this.#read(signal);
     } catch (error) {
-      if (error instanceof RaftError && error.reason === 'ended') throw error;
+      if (!(error instanceof RaftError && error.reason === 'missing')) throw error;
     }
     return undefined;
   }

@@ -19,7 +19,7 @@ describe('serveMachines', () => {
     await expect(serveMachines(machines, { ...base, adminHost: '0.0.0.0' })).rejects.toThrow(
       /^clients on 0.0.0.0 .* no password/u,
     );
-    await expect(serveMachines(machines, { ...base, adminTls: {} })).rejects.toThrow(
+    await expect(serveMachines(machines, { ...base, adminTls: {} as never })).rejects.toThrow(
       'TLS for admin clients',
     );
     const restarted = await serveMachines(machines, base);

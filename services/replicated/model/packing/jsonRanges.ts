@@ -68,10 +68,10 @@ function nextSeparator(json: string, from: number): number {
 }
 
 function closingQuote(json: string, from: number): number {
-  for (let at = from + 1; at < json.length; at++) {
-    const code = json.charCodeAt(at);
-    if (code === quote) return at;
-    if (code === backslash) at++;
+  for (let at = json.indexOf('"', from + 1); at >= 0; at = json.indexOf('"', at + 1)) {
+    let escapeFrom = at;
+    while (json.charCodeAt(escapeFrom - 1) === backslash) escapeFrom--;
+    if ((at - escapeFrom) % 2 === 0) return at;
   }
   throw new SyntaxError('a string is not closed');
 }

@@ -23,6 +23,7 @@ export interface LazyLengths {
 
 /** Each level scans its part of the text again, so deeper values are parsed with their holder. */
 const lazyDepthMax = 4;
+const eagerTags = /\$(?:actor|error)":/u;
 
 type Fields = Record<string, unknown>;
 
@@ -46,10 +47,7 @@ export class LazyState implements LazySource {
     const text = this.#text;
     const from = startOfField(text, 'context');
     if (from === undefined || text[from] !== '{' || !this.#isPlainAt(from)) return undefined;
-    const fields = this.#longFieldsAt(from).filter((field) => {
-      const json = this.#jsonOf(field);
-      return !json.includes('$actor":') && !json.includes('$error":');
-    });
+    const fields = this.#longFieldsAt(from).filter((it) => !eagerTags.test(this.#jsonOf(it)));
     if (fields.length === 0) return undefined;
     const state = parseState(this.#without(fields, 0, text.length));
     const sharedPaths = state.shared?.flat().filter(([first]) => first === 'context') ?? [];
