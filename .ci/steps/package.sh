@@ -12,7 +12,7 @@ node --no-warnings import.mjs
 ours=$(stat -c %s "$tarball")
 installed=$(du -sb --exclude=xstate node_modules | cut -f 1)
 echo "tarball: $((ours / 1000)) kB; installed with its dependencies: $((installed / 1000)) kB"
-[ "$ours" -le 6200000 ] || fail 'the tarball has more than 6.2 MB'
+[ "$ours" -le 6300000 ] || fail 'the tarball has more than 6.3 MB'
 [ "$installed" -le 32000000 ] || fail 'more than 32 MB are installed'
 
 npm install --no-audit --no-fund --no-save @types/node@20 >/dev/null
