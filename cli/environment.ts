@@ -44,11 +44,12 @@ export function useEnvironment(program: Command): Command {
   const isSupervised = () => program.args.includes('--supervised');
   return program
     .hook('preSubcommand', (_, command) => {
-      // An empty variable counts as unset.
-      for (const { options } of [command, ...descendantsOf(command)])
-        for (const option of options)
+      for (const candidate of [command, ...descendantsOf(command)]) {
+        // An empty variable counts as unset.
+        for (const option of candidate.options)
           if (process.env[option.envVar ?? ''] === '') delete option.envVar;
-      if (boundCommands.has(command.name()) && !isSupervised()) bindEnvironment(command);
+        if (boundCommands.has(candidate.name()) && !isSupervised()) bindEnvironment(candidate);
+      }
     })
     .hook('preAction', (_, command) => {
       cleanVariables(command);

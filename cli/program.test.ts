@@ -18,6 +18,7 @@ async function run(...args: string[]) {
       void calls.push([name, ...actionArgs]);
   const names = ['start', 'init', 'serve', 'status', 'transfer', 'snapshot', 'recover'];
   const extra = ['listMembers', 'changeMembers', 'showShards', 'changeShards', 'get', 'set'];
+  extra.push('serveJobs');
   const actions = Object.fromEntries([...names, ...extra].map((name) => [name, action(name)]));
   const raftchart = program('1.2.3', actions as unknown as Actions);
   const write = (text: string) => void (printed += text);
@@ -357,6 +358,14 @@ describe('the environment', () => {
       });
     },
   );
+
+  it('gives mapreduce serve its options, as it gives them to serve', async () => {
+    vi.stubEnv('RAFTCHART_DRAIN_MS', '7').stubEnv('RAFTCHART_CLIENT_TOKEN_FILE', 'token');
+    expect((await run('mapreduce', ...serve)).actionArgs![0]).toMatchObject({
+      drainMs: 7,
+      clientTokenFile: 'token',
+    });
+  });
 
   it('yields to an option on the command line that excludes it', async () => {
     vi.stubEnv('RAFTCHART_SERVERS', 's1=h:1').stubEnv('RAFTCHART_GROUPS', '2');

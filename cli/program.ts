@@ -249,6 +249,7 @@ function addServe(raftchart: Command, actions: Actions): void {
 function addJobsServe(mapReduce: Command, actions: Actions): void {
   const description = 'run one server of a cluster that coordinates jobs';
   const serve = addServerCommand(mapReduce, 'serve', description);
+  serve.addHelpText('after', `\n${environmentHelp}`);
   addAdminPortOptions(serve, `${adminHelp}; default: off`);
   addServerOptions(serve, actions.serveJobs);
 }
