@@ -89,7 +89,7 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * CodeVersions the lease. Idempotent, and never rejects: if the release fails, the lease expires.
+   * Releases the lease. Idempotent, and never rejects: if the release fails, the lease expires.
    */
   release(): Promise<void> {
     this.#endPromise ??= this.#release();

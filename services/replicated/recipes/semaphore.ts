@@ -56,7 +56,7 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
     }
   /**
-   * CodeVersions the permit with this token, if the client (`claim`) still holds it. Without a
+   * Releases the permit with this token, if the client (`claim`) still holds it. Without a
    * token, releases any permit that the client holds. Also removes the client from the queue. While
    * nobody holds a permit, `execute` rejects the event as `unhandled`.
    */

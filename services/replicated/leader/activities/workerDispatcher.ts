@@ -248,7 +248,7 @@ export class WorkerDispatcher {
   }
 
   #plan(): readonly Assignment[] {
-    // CodeVersions go first, so that no younger activity passes theirs, on a worker or on the
+    // Releases go first, so that no younger activity passes theirs, on a worker or on the
     // leader.
     const releases = this.#planReleases();
     if (releases.length > 0) return releases.slice(0, workerLimits.assignmentsMax);
@@ -273,7 +273,7 @@ export class WorkerDispatcher {
     return [...assignments.values()];
   }
 
-  /** CodeVersions the claims of workers that have left, and some claims of those that are lost. */
+  /** Releases the claims of workers that have left, and some claims of those that are lost. */
   #planReleases(): readonly Assignment[] {
     const store = this.#options.getStore();
     return [...store.activities.byWorker.keys()].flatMap((id) => {

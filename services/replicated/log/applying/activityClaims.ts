@@ -280,7 +280,7 @@ export function withAttemptFields(
 }
 
 /**
- * CodeVersions the leader's claim on an activity, so that its current attempt counts for nothing.
+ * Releases the leader's claim on an activity, so that its current attempt counts for nothing.
  */
 export function withoutClaim(activity: Activity, instance: Pick<Instance, 'address'>): Activity {
   const { claim: _, ...unclaimed } = withAttemptFields(activity, instance);
