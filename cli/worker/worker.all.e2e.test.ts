@@ -1,4 +1,6 @@
-import { expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createConnection } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
@@ -21,6 +23,7 @@ const source = `
     if (input === 'heavy') for (const end = Date.now() + 5000; Date.now() < end; );
     if (input === 'fatal' && attempt === 1) process.exit(7);
     if (input === 'slow' && attempt === 1) await once(process, 'SIGTERM');
+    if (input === 'stuck') await new Promise(() => {});
     return { attempt, command: process.argv[2] };
   });
   const job = setup({ actors: { work } }).createMachine({
@@ -134,4 +137,23 @@ it.each([
     const output = await outputOf(run);
     if (isFlushed !== undefined) expect(output.includes('flushed')).toBe(isFlushed);
   }
+});
+
+it('serve exits with 0 after it has waited for both a stuck activity and a stuck client', async () => {
+  const project = projectWith({ 'machines.js': source });
+  const { layout, runs } = await machineCluster(project, 1, {
+    env: { RAFTCHART_DRAIN_MS: '5500' },
+  });
+  const client = stoppedLater(await connect(layout.raftAddresses, patient));
+  await client.actor('job', 'a').start({ input: { kind: 'stuck' }, ...patient });
+  const leader = await eventually(
+    () => runs.find((run) => run.output().includes('running stuck')) ?? expect.fail(),
+  );
+  const port = layout.servers[runs.indexOf(leader)]!.redisPort;
+  const socket = createConnection({ host: '127.0.0.1', port, allowHalfOpen: true });
+  onTestFinished(() => void socket.destroy());
+  socket.on('error', () => {}).write('PING\r\n');
+  await once(socket, 'data');
+  leader.signal('SIGTERM');
+  expect(await leader.ended, leader.output()).toBe(0);
 });

@@ -54,7 +54,7 @@ import { statusIntervalMs } from './supervisorMessages.js';
 import { traceFile } from './traceFile.js';
 import { waitForDeletion, waitForInit } from './waitForInit.js';
 
-/** Extra time after `drainMs` in which a shutdown may transfer leadership and sync the log. */
+/** Extra time, beside its waits, in which a shutdown may transfer leadership and sync the log. */
 const shutdownGraceMs = 5_000;
 
 /** The placeholder in log lines for a server whose id is not known yet. */
@@ -332,6 +332,8 @@ async function runUntilStopped(
   instructions: readonly string[],
 ): Promise<Ending> {
   const { supervisor, http, log, exit } = processContext;
+  // A server of actors waits first for its activities, and then for its clients.
+  const waitMs = (processContext.app === undefined ? 1 : 2) * options.drainMs;
   let isStopping = false;
   let ending: Ending | undefined;
   let hasHadLeader = false;
@@ -342,7 +344,7 @@ async function runUntilStopped(
     const stop = (mode: StopMode): void => {
       // A repeated signal must not interrupt a leadership transfer in progress.
       if (isStopping && mode === 'handOver') return;
-      if (!isStopping) cancelForcedExit = forceExitAfter(options.drainMs + shutdownGraceMs, exit);
+      if (!isStopping) cancelForcedExit = forceExitAfter(waitMs + shutdownGraceMs, exit);
       isStopping = true;
       if (failure === undefined) http?.handler?.drain();
       processContext.app?.close();
