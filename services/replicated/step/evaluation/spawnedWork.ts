@@ -14,6 +14,14 @@ import { type HostedLogic, mayInvoke } from './hostedLogic.js';
 
 const fieldByStatus: Readonly<Record<string, string>> = { done: 'output', error: 'error' };
 
+const refusalKey = '_refuseOutcome';
+/** All snapshots share this getter, for the reason that `actors/wire/lazyFields.ts` gives. */
+const lostOutcome: PropertyDescriptor = {
+  get(this: { readonly [refusalKey]: () => never }): never {
+    return this[refusalKey]();
+  },
+};
+
 /** Returns the status of an actor, with its output or error if that is known. */
 export function outcomeOf(actor: AnyActorRef): object {
   const snapshot = actor.getSnapshot();
@@ -32,13 +40,14 @@ export function refuseLostOutcome(
 ): void {
   const field = fieldByStatus[restored.status];
   if (field === undefined || field in Object(snapshot)) return;
-  const get = (): never => {
+  const refuse = (): never => {
     const remedy = 'take it from its event, or keep the reference from `spawn` in the context';
     const message = `the ${field} of child ${id} was not stored; ${remedy}`;
     rejectStep(message);
     throw new Error(message);
   };
-  Object.defineProperty(restored, field, { get, enumerable: false });
+  Object.defineProperty(restored, refusalKey, { value: refuse });
+  Object.defineProperty(restored, field, lostOutcome);
 }
 
 /** Throws for work that the last step of a machine has spawned, since XState never starts that. */
