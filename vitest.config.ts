@@ -71,11 +71,7 @@ const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(wo
  * Quick tests run much code a few times each, so V8 spends a quarter of their processor time on
  * optimizations that never pay, and on threads that find no free core.
  */
-const quickTestFlags = [
-  '--no-turbo-inlining',
-  '--single-threaded-gc',
-  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=600000'] : []),
-];
+const quickTestFlags = ['--no-turbo-inlining', '--single-threaded-gc'];
 
 /** Returns a random seed, unless the variable `SEED` repeats an earlier run. */
 function seedOfProperties(): number {

@@ -51,28 +51,15 @@ download_programs() {
   fi
   command -v docker-compose >/dev/null ||
     micromamba create -y -q -p "$scratch/deploy/compose" -c conda-forge docker-compose >/dev/null 2>&1 || true
-  # Version 5 of the schemas requires Node 22.
-  npm install --prefix "$scratch/deploy" --no-audit --no-fund kubernetes-models@4 >/dev/null 2>&1 || true
+  npm install --prefix "$scratch/deploy" --no-audit --no-fund kubernetes-models >/dev/null 2>&1 || true
   for program in nginx promtool systemd-analyze docker-compose; do
     command -v "$program" >/dev/null || echo "$program is not available: continuing without it"
   done
 }
 
-# Installs versions of Node from npm's `node` package, into $scratch/nodeMAJOR.
-install_nodes() {
-  for wanted in "$@"; do
-    local folder=$scratch/node${wanted%%.*}
-    [ ! -d "$folder" ] || continue
-    mkdir "$folder"
-    (cd "$folder" && npm init --yes >/dev/null && npm install --no-audit --no-fund "node@$wanted" >/dev/null 2>&1)
-  done
-}
-
-# Switches to Node 24 with its compile cache, which needs about a quarter less processor time than Node 20.
-use_fast_node() {
-  local version=${SLOW_TESTS_NODE:-24}
-  install_nodes "$version"
-  export PATH=$scratch/node$version/node_modules/node/bin:$PATH NODE_COMPILE_CACHE=$scratch/compiled
+# Makes each of the many Node processes of a step start faster.
+speed_up_node() {
+  export NODE_COMPILE_CACHE=$scratch/compiled
   # No test leaves the machine, and each of their many processes would parse these certificates.
   unset NODE_EXTRA_CA_CERTS
 }

@@ -75,5 +75,4 @@ async function main(args: readonly string[]): Promise<number> {
   return 1;
 }
 
-// Avoid top-level await: if its promise never settles, Node 20 reports only a warning.
-void main(process.argv.slice(2)).then((exitCode) => process.exit(exitCode));
+process.exit(await main(process.argv.slice(2)));

@@ -57,7 +57,7 @@ function readBytes(file: string, bytesMax: number): Uint8Array | undefined {
     if (fstatSync(descriptor).size > bytesMax) return undefined;
     const chunk = new Uint8Array(chunkBytes);
     const chunks: Uint8Array[] = [];
-    for (let byteCount = 0; byteCount <= bytesMax; ) {
+    for (let byteCount = 0; byteCount <= bytesMax;) {
       const bytesRead = readBlocking(descriptor, chunk, 0);
       if (bytesRead === 0) return Buffer.concat(chunks);
       chunks.push(chunk.slice(0, bytesRead));

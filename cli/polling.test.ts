@@ -10,7 +10,9 @@ it('polls until the check returns a value', async () => {
 
 it('checks at least once before it times out', async () => {
   let calls = 0;
-  const result = await poll(0, 'lockedShard', () => void calls++);
+  const result = await poll(0, 'lockedShard', () => {
+    calls++;
+  });
   expect([result, calls]).toEqual([undefined, 1]);
 });
 

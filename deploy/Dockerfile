@@ -1,7 +1,7 @@
 # Build from the root of the repository: docker build -f deploy/Dockerfile -t raftchart .
 # docs/2-guides/operations/deployment.md explains the first start.
 
-FROM node:22-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /source
 COPY . .
 RUN npm ci --ignore-scripts && npm pack
@@ -9,7 +9,7 @@ RUN npm ci --ignore-scripts && npm pack
 RUN npm install --prefix /opt/raftchart --ignore-scripts --no-audit --no-fund ./raftchart-*.tgz \
       "xstate@$(node -p "require('xstate/package.json').version")"
 
-FROM node:22-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /opt/raftchart/node_modules /opt/raftchart/node_modules
 RUN ln -s /opt/raftchart/node_modules/raftchart/cli/raftchart.js /usr/local/bin/raftchart \
     && install -d -o node -g node /data

@@ -46,7 +46,7 @@ describe('any text', needs(chromiumProgram), () => {
   }
 
   it('in a chart yields well-formed SVG and SCXML', async () => {
-    const property = fc.asyncProperty(anyText, async (text) => {
+    const property = fc.property(anyText, async (text) => {
       const transition = { target: 'end', guard: text, actions: text, description: text };
       const state = { description: text, tags: text, meta: { text }, entry: text };
       const chart = chartOf(
@@ -79,7 +79,7 @@ describe('any text', needs(chromiumProgram), () => {
     const elementCount = (text: string) =>
       parse(toHtml(filmWith(text), { command: text }), 'text/html', "querySelectorAll('*').length");
     const expected = await elementCount('plain');
-    const property = fc.asyncProperty(anyText, async (text) => {
+    const property = fc.property(anyText, async (text) => {
       const marks = [{ server: 's1', from: 0, to: 3_000, said: text }];
       await expectWellFormed(runToSvg(filmWith(text), undefined, { marks, notes: [text] }));
       expect(await elementCount(text)).toBe(expected);

@@ -47,7 +47,7 @@ function traceOf(effects: readonly Effect[], { value, context }: ServerSnapshot)
 }
 
 describe('the stepper', () => {
-  it('yields the same states and effects as an XState actor for random events', slow, () => {
+  it('yields the same states and effects as an XState actor for random events', slow, async () => {
     const rolesAndEvents = new Set<string>();
     const check = (history: readonly EventBuilder[]) => {
       const { actor, takeEffects } = startActor();
@@ -63,7 +63,7 @@ describe('the stepper', () => {
       }
       expect(byStepper).toEqual(byActor);
     };
-    fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 120 });
+    await fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 120 });
     const eventTypes = 20;
     expect(rolesAndEvents.size).toBe(roles.length * eventTypes);
   });

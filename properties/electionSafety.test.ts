@@ -10,6 +10,7 @@ import { describe, expect, it } from 'vitest';
 import { server } from '../machines/server.js';
 import { faultSchedules, printShrunk, printTried, runs, seeds } from './faultSchedules.fixture.js';
 import { electionSafety } from './laws/raft/electionSafety.js';
+import { runProperty } from './search/fastCheckRuns.js';
 import { play } from './search/play.js';
 
 const isSafe = (machine: typeof server) =>
@@ -22,14 +23,14 @@ const isSafe = (machine: typeof server) =>
   });
 
 describe('Election Safety', () => {
-  it('holds under random faults', () => {
-    fc.assert(isSafe(server), runs);
+  it('holds under random faults', async () => {
+    await fc.assert(isSafe(server), runs);
     printTried();
   });
 
-  it('is violated if a candidate wins without a majority', () => {
+  it('is violated if a candidate wins without a majority', async () => {
     const broken = server.provide({ guards: { hasMajority: () => true } });
-    const result = fc.check(isSafe(broken as typeof server), { seed: 1 });
+    const result = await runProperty(isSafe(broken as typeof server), { seed: 1 });
     printShrunk(result);
 
     expect(String(result.errorInstance)).toContain('were both elected in term');

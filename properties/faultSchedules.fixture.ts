@@ -6,6 +6,7 @@ import * as fc from 'fast-check';
 import { inject } from 'vitest';
 import type { Fault, Target } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
+import { sample } from './search/fastCheckRuns.js';
 import { fastTimeouts } from './search/scheduleBuilders.js';
 
 /** A server by its role, by its number, or as the next one to win an election. */
@@ -62,7 +63,7 @@ export const runs = { seed: freshSeed ?? 1, numRuns: freshSeed === undefined ? 4
 export function printTried(): void {
   if (freshSeed === undefined) return;
   const counts = new Map<string, number>();
-  for (const { windows } of fc.sample(faultSchedules, runs))
+  for (const { windows } of sample(faultSchedules, runs))
     for (const { fault } of windows) counts.set(fault.kind, (counts.get(fault.kind) ?? 0) + 1);
   const faults = [...counts].map(([kind, count]) => `${count} × ${kind}`).join(', ');
   console.log(`${runs.numRuns} schedules from SEED=${runs.seed}, with these faults: ${faults}`);

@@ -11,6 +11,7 @@ import { describe, expect, it } from 'vitest';
 import { server } from '../machines/server.js';
 import { faultSchedules, printShrunk, printTried, runs, seeds } from './faultSchedules.fixture.js';
 import { logMatching } from './laws/raft/logMatching.js';
+import { runProperty } from './search/fastCheckRuns.js';
 import { play } from './search/play.js';
 
 const isSafe = (machine: typeof server) =>
@@ -23,12 +24,12 @@ const isSafe = (machine: typeof server) =>
   });
 
 describe('Log Matching', () => {
-  it('holds under random faults', () => {
-    fc.assert(isSafe(server), runs);
+  it('holds under random faults', async () => {
+    await fc.assert(isSafe(server), runs);
     printTried();
   });
 
-  it('is violated if a follower skips the consistency check', () => {
+  it('is violated if a follower skips the consistency check', async () => {
     // The real guard also compares the term at that index with `prevLogTerm`.
     const broken = server.provide({
       guards: {
@@ -36,7 +37,7 @@ describe('Log Matching', () => {
           event.type === 'AppendEntriesRequest' && event.prevLogIndex <= context.log.lastIndex,
       },
     });
-    const result = fc.check(isSafe(broken as typeof server), { seed: 5 });
+    const result = await runProperty(isSafe(broken as typeof server), { seed: 5 });
     printShrunk(result);
 
     expect(String(result.errorInstance)).toContain('Log Matching: ');

@@ -13,6 +13,7 @@ import { server } from '../machines/server.js';
 import { rule } from '../machines/xstate/rule.js';
 import { faultSchedules, printShrunk, printTried, runs, seeds } from './faultSchedules.fixture.js';
 import { stateMachineSafety } from './laws/raft/stateMachineSafety.js';
+import { runProperty } from './search/fastCheckRuns.js';
 import { play } from './search/play.js';
 
 const isSafe = (machine: typeof server) =>
@@ -28,12 +29,12 @@ const isSafe = (machine: typeof server) =>
   });
 
 describe('State Machine Safety', () => {
-  it('holds under random faults', () => {
-    fc.assert(isSafe(server), runs);
+  it('holds under random faults', async () => {
+    await fc.assert(isSafe(server), runs);
     printTried();
   });
 
-  it('is violated if a leader commits without a majority', () => {
+  it('is violated if a leader commits without a majority', async () => {
     const commitAtOnce: typeof clientRequest = (context, request) => {
       const { patch, effects } = clientRequest(context, request);
       const commitIndex = patch.log!.lastIndex;
@@ -43,7 +44,7 @@ describe('State Machine Safety', () => {
       };
     };
     const broken = server.provide({ actions: { clientRequest: rule(commitAtOnce) } });
-    const result = fc.check(isSafe(broken as typeof server), { seed: 1 });
+    const result = await runProperty(isSafe(broken as typeof server), { seed: 1 });
     printShrunk(result);
 
     expect(String(result.errorInstance)).toContain('State Machine Safety: ');

@@ -23,7 +23,7 @@ function fault(at: number, server: number): FaultWindow {
 }
 
 describe('a fork', () => {
-  it('shares the history of its parent, and then diverges', () => {
+  it('shares the history of its parent, and then diverges', async () => {
     const numRuns = triesAll ? 100 : 50;
     let differing = 0;
     const property = fc.property(cases, ({ schedule, seed, forkAt, server }) => {
@@ -39,7 +39,7 @@ describe('a fork', () => {
       run.runUntil(500);
       if (run.result().digest !== fork.result().digest) differing++;
     });
-    fc.assert(property, { seed: 1, numRuns });
+    await fc.assert(property, { seed: 1, numRuns });
     expect(differing).toBeGreaterThan(numRuns / 5);
   });
 

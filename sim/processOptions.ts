@@ -193,7 +193,12 @@ function withDecisionsOfProcess(
   return {
     ...machine,
     lookAhead: (log) =>
-      machine.lookAhead!({ ...log, decide: (command) => void (isAlive() && log.decide(command)) }),
+      machine.lookAhead!({
+        ...log,
+        decide: (command) => {
+          if (isAlive()) log.decide(command);
+        },
+      }),
   };
 }
 
@@ -203,8 +208,12 @@ function withNoteOfProcess(store: LogStore, isAlive: () => boolean): LogStore {
   if (note === undefined) return store;
   const value: typeof note = {
     ...note,
-    write: (line) => void (isAlive() && note.write(line)),
-    remove: () => void (isAlive() && note.remove()),
+    write: (line) => {
+      if (isAlive()) note.write(line);
+    },
+    remove: () => {
+      if (isAlive()) note.remove();
+    },
   };
   return Object.defineProperty(store, 'progressNote', { value });
 }

@@ -29,7 +29,7 @@ describe('a recording', () => {
     const elected = steps.find(({ role }) => role === 'leader')!;
     expect(elected.event).toBe('RequestVoteResponse');
     const causes: string[] = [];
-    for (let step = steps.find(({ number }) => number === elected.cause); step !== undefined; ) {
+    for (let step = steps.find(({ number }) => number === elected.cause); step !== undefined;) {
       causes.unshift(`${step.server} ${step.event}`);
       const { cause } = step;
       step = steps.find(({ number }) => number === cause);

@@ -20,7 +20,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 /** Reading and checking the default libraries would take most of each build. */
 const libraryOptions = { lib: ['es5'], skipLibCheck: true, types: [] };
 const compilerOptions = {
-  target: 'es2023',
+  target: 'es2026',
   module: 'nodenext',
   ...libraryOptions,
   rootDir: '.',

@@ -108,7 +108,17 @@ describe('imports', () => {
     ui: ['machines', 'actors', 'services', 'sim', 'diagram', 'preact'],
     diagram: ['machines', 'actors', 'services', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
-    properties: ['machines', 'actors', 'services', 'sim', 'ui', 'diagram', 'xstate', 'fast-check'],
+    properties: [
+      'machines',
+      'actors',
+      'services',
+      'sim',
+      'ui',
+      'diagram',
+      'xstate',
+      'fast-check',
+      'pure-rand',
+    ],
     examples: [
       'raftchart',
       'xstate',

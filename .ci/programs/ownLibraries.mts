@@ -13,7 +13,7 @@ const stateMachine = fromReducer({
   apply: (total: number, addend: number) => ({ state: total + addend, result: total + addend }),
 });
 assertLaws({ stateMachine, command: fc.nat(3), query: fc.constant(undefined), runs: 3 });
-fc.assert(fc.property(schedules(), (schedule) => schedule.servers > 0));
+await fc.assert(fc.property(schedules(), (schedule) => schedule.servers > 0));
 
 const order = setup({ actors: { charge: activity(async () => 'receipt') } }).createMachine({
   initial: 'open',
@@ -24,9 +24,15 @@ const order = setup({ actors: { charge: activity(async () => 'receipt') } }).cre
   },
 });
 const event = fc.record({ type: fc.constant('pay'), amount: fc.nat(1_000) });
+const start = fc.constant({});
 const { unreached } = assertActorLaws({
   machines: replicate({ order }),
-  command: fc.record({ machine: fc.constant('order'), key: fc.constantFrom('a', 'b', 'c'), event }),
+  command: fc.record({
+    machine: fc.constant('order'),
+    key: fc.constantFrom('a', 'b', 'c'),
+    start,
+    event,
+  }),
   activities: { charge: { output: fc.string() } },
   runs: 5,
   waive: ['unreached:order.charging: xstate.error.actor.charge line 1'],

@@ -4,7 +4,7 @@ install_programs
 scratch=$(mktemp -d -p "$scratch")
 install_package
 # This drops the extra certificates, which the install may need.
-use_fast_node
+speed_up_node
 
 step 'the programs of the previous release keep working, or the changelog has their upgrade steps'
 CHROMIUM=${CHROMIUM:-$(command -v chromium)} node "$checkout/.build/tools/earlierPrograms/main.js"

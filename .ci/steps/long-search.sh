@@ -1,5 +1,5 @@
 # The random searches, with a fresh seed.
-use_fast_node
+speed_up_node
 
 seed=$(((RANDOM * 32768 + RANDOM) % 1000000000))
 step "an hour of searches, with seed $seed"

@@ -15,11 +15,11 @@ echo "tarball: $((ours / 1000)) kB; installed with its dependencies: $((installe
 [ "$ours" -le 6300000 ] || fail 'the tarball has more than 6.3 MB'
 [ "$installed" -le 32000000 ] || fail 'more than 32 MB are installed'
 
-npm install --no-audit --no-fund --no-save @types/node@20 >/dev/null
+npm install --no-audit --no-fund --no-save @types/node@26 >/dev/null
 node -p "Object.keys(require('raftchart/package.json').exports).filter((entry) => !entry.endsWith('.json')).map((entry, n) => \`import * as e\${n} from '\${entry.replace('.', 'raftchart')}'; void e\${n};\`).join('\n')" >types.mts
 for module in node16 nodenext 'esnext --moduleResolution bundler'; do
   # shellcheck disable=SC2086
-  "$checkout/node_modules/.bin/tsc" --noEmit --strict --target es2022 --types node --ignoreConfig --module $module types.mts
+  "$checkout/node_modules/.bin/tsc" --noEmit --strict --target es2026 --types node --ignoreConfig --module $module types.mts
   echo "types: --module $module"
 done
 

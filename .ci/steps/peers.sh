@@ -1,5 +1,4 @@
-# The package with other versions of Node and of its peers, and installed from Git.
-install_nodes 20.19.0 22 24
+# The package with other versions of its peers, and installed from Git.
 install_package
 
 step 'the same package, installed from its repository'
@@ -10,14 +9,6 @@ npm install --no-audit --no-fund --allow-git=root "git+file://$checkout" "xstate
 diff -r "$scratch/user/node_modules/raftchart" node_modules/raftchart || fail 'the files differ from those of the tarball'
 npx --no-install raftchart --version
 cd "$scratch/user"
-
-step 'the same exports on Node 20, 22 and 24'
-for version in 20 22 24; do
-  node=$scratch/node$version/node_modules/node/bin/node
-  "$node" --no-warnings import.mjs >"$scratch/names$version"
-  cmp "$scratch/names20" "$scratch/names$version"
-  echo "$("$node" --version): import and require"
-done
 
 step 'the lowest version of XState that is declared'
 npm install --no-audit --no-fund --no-save "xstate@${xstate#^}" >/dev/null
@@ -35,15 +26,14 @@ cp "$scratch/user/lowest.mjs" gate.mjs
 timeout 120 node gate.mjs || fail 'it does not work with the newest XState'
 npx --no-install raftchart diagram gate.mjs --out gate.png
 
-step 'applications with their own fast-check and RxJS, the lowest and the newest, on Node 24'
+step 'applications with their own fast-check and RxJS, the lowest and the newest'
 rxjs=$(node -p "require('$checkout/package.json').dependencies.rxjs")
 for libraries in "fast-check@4.0.0 rxjs@${rxjs#^}" 'fast-check@latest rxjs@7'; do
   (
     cd "$(mktemp -d -p "$scratch")"
-    PATH=$scratch/node24/node_modules/node/bin:$PATH
     npm init --yes >/dev/null
     # shellcheck disable=SC2086
-    npm install --no-audit --no-fund --save-exact $libraries "xstate@$xstate" @types/node@24
+    npm install --no-audit --no-fund --save-exact $libraries "xstate@$xstate" @types/node@26
     npm install --no-audit --no-fund "$tarball"
     cp "$programs/ownLibraries.mts" .
     "$checkout/node_modules/.bin/tsc" --strict --skipLibCheck --types node --ignoreConfig --module nodenext ownLibraries.mts

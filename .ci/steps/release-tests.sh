@@ -1,6 +1,6 @@
 # The tests of mutants, of the deployment files and of third-party job queues.
 install_programs
-use_fast_node
+speed_up_node
 
-step "npm run test:release, on Node $(node --version)"
+step "npm run test:release"
 npm run test:release 2>&1 | tee -a "$log"

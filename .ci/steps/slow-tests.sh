@@ -1,6 +1,6 @@
 # The tests with real processes, browsers and long simulations.
 install_programs
-use_fast_node
+speed_up_node
 
-step "npm run test:all, on Node $(node --version)"
+step "npm run test:all"
 npm run test:all 2>&1 | tee -a "$log"

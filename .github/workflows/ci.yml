@@ -14,21 +14,17 @@ concurrency:
 
 jobs:
   checks:
-    name: ${{ matrix.step }}${{ matrix.slow-tests-node == 20 && ' on Node 20' || '' }}
+    name: ${{ matrix.step }}
     strategy:
       fail-fast: false
       matrix:
         step: [check, specification, docs, package, test, slow-tests, search]
-        slow-tests-node: [24]
-        include:
-          - step: slow-tests
-            slow-tests-node: 20
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # .ci/run installs Debian's packages, and only as root. Debian 12 also has the Redis 7.0 with
     # which the tests compare answers, and a Chromium that is not a snap.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Tests kill processes, and an init process must reap their orphans.
       options: --init
     steps:
@@ -49,5 +45,3 @@ jobs:
           init-shell: none
           generate-run-shell: false
       - run: .ci/run ${{ matrix.step }}
-        env:
-          SLOW_TESTS_NODE: ${{ matrix.slow-tests-node }}

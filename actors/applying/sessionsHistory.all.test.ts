@@ -51,7 +51,7 @@ describe('the session table under random operations', () => {
     requestsInFlightMax: 4,
   };
 
-  it('deduplicates, respects its limits, and keeps frozen views unchanged', () => {
+  it('deduplicates, respects its limits, and keeps frozen views unchanged', async () => {
     const seen = new Set<string>();
     const check = (history: readonly Step[]) => {
       let sessions = new SessionTable([], limits);
@@ -88,11 +88,11 @@ describe('the session table under random operations', () => {
       }
       for (const view of views) expect(encoded(view.frozen)).toEqual(view.bytes);
     };
-    fc.assert(fc.property(steps, check), { seed: 1, numRuns: 300 });
+    await fc.assert(fc.property(steps, check), { seed: 1, numRuns: 300 });
     expect([...seen].sort()).toEqual(['answered', 'expired', 'forgotten', 'fresh', 'tooFar']);
   });
 
-  it('is the same after restores as after applying the whole log', () => {
+  it('is the same after restores as after applying the whole log', async () => {
     const check = (history: readonly Step[]) => {
       let restoring = new SessionTable([], limits);
       const uninterrupted = new SessionTable([], limits);
@@ -119,6 +119,6 @@ describe('the session table under random operations', () => {
         expect(restoring.answerBytes).toBe(uninterrupted.answerBytes);
       }
     };
-    fc.assert(fc.property(steps, check), { seed: 1, numRuns: 100 });
+    await fc.assert(fc.property(steps, check), { seed: 1, numRuns: 100 });
   });
 });

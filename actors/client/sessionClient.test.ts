@@ -243,7 +243,7 @@ class FaultyCluster {
 }
 
 describe('SessionClient with a session table and a faulty network', () => {
-  it('applies each command at most once, and reports true outcomes', slow, () => {
+  it('applies each command at most once, and reports true outcomes', slow, async () => {
     const seen = new Map<string, number>();
     const check = (
       callBehaviors: readonly NetworkBehavior[],
@@ -285,7 +285,10 @@ describe('SessionClient with a session table and a faulty network', () => {
       }
     };
     const otherSessionEvery = fc.constantFrom(3, 1_000, 1_000);
-    fc.assert(fc.property(behaviors, load, otherSessionEvery, check), { seed: 1, numRuns: 150 });
+    await fc.assert(fc.property(behaviors, load, otherSessionEvery, check), {
+      seed: 1,
+      numRuns: 150,
+    });
     expect([...seen.keys()].sort()).toEqual([
       'done',
       'done looked',

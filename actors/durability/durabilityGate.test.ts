@@ -86,7 +86,7 @@ describe('the durability gate', () => {
     expect(released).toEqual([1]);
   });
 
-  it('sends every message exactly once, and never before its write', slow, () => {
+  it('sends every message exactly once, and never before its write', slow, async () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('write' as const) }),
       fc.record({ type: fc.constant('send' as const), back: fc.nat(5) }),
@@ -116,6 +116,6 @@ describe('the durability gate', () => {
       gate.releaseReady();
       expect(released.toSorted((a, b) => a - b)).toEqual(awaits.map((_, number) => number));
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 });

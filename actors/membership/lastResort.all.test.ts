@@ -59,8 +59,12 @@ class Machine {
     const note = this.disk.progressNote;
     const progressNote: typeof note = {
       read: () => note.read(),
-      write: (line) => void (isAlive() && ++this.noteWrites && note.write(line)),
-      remove: () => void (isAlive() && note.remove()),
+      write: (line) => {
+        if (isAlive() && ++this.noteWrites) note.write(line);
+      },
+      remove: () => {
+        if (isAlive()) note.remove();
+      },
       report: (message) => void this.reports.push(message),
     };
     const store = walStore({ disk: this.disk, segmentBytes: 4096 });

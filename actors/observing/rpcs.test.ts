@@ -29,7 +29,10 @@ async function marbleCluster(wrap = (transport: Transport) => transport) {
       const action = scheduler.schedule(run, ms);
       return () => action.unsubscribe();
     },
-    defer: (run) => void (isVirtual ? scheduler.schedule(run) : setImmediate(run)),
+    defer: (run) => {
+      if (isVirtual) scheduler.schedule(run);
+      else setImmediate(run);
+    },
   };
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({

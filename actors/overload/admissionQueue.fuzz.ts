@@ -68,7 +68,10 @@ class ModelLeader {
     const position = this.waiting.findIndex((it) => it.request.sequence === request.sequence);
     this.waiting.splice(position < 0 ? this.waiting.length : position, 0, call);
     const respond = this.queue.submit(request, timeoutMs, (response): void => {
-      if (!this.waiting.includes(call)) return void this.#results++;
+      if (!this.waiting.includes(call)) {
+        this.#results++;
+        return;
+      }
       same('a command that has not run is not done', response.type, 'notDone');
       this.waiting = this.waiting.filter((it) => it !== call);
       if (!isOverloadRefusal(response))

@@ -203,42 +203,48 @@ describe('pending proposals', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('are each settled once, according to the applied entry, under random events', slow, () => {
-    const position = {
-      index: fc.integer({ min: 1, max: 6 }),
-      term: fc.integer({ min: 1, max: 3 }),
-    };
-    const action = fc.oneof(
-      fc.record({ type: fc.constant('propose' as const), ...position }),
-      fc.record({ type: fc.constant('apply' as const), ...position }),
-      fc.record({ type: fc.constant('wait' as const), ms: fc.integer({ min: 1, max: 3_000 }) }),
-    );
-    const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
-      const { clock, proposals, ended: outcomesByName, propose, apply } = startProposals();
-      const proposed: { name: string; index: number; term: number; atMs: number }[] = [];
-      const pending = () => proposed.filter(({ name }) => outcomesByName[name]!.length === 0);
-      for (const step of actions) {
-        if (step.type === 'wait') clock.advance(step.ms);
-        else if (step.type === 'apply') {
-          const affected = pending().filter(({ index }) => index === step.index);
-          apply(step.index, step.term);
-          for (const { name, term } of affected) {
-            expect(outcomesByName[name]).toEqual([term === step.term ? 'done' : 'notDone']);
+  it(
+    'are each settled once, according to the applied entry, under random events',
+    slow,
+    async () => {
+      const position = {
+        index: fc.integer({ min: 1, max: 6 }),
+        term: fc.integer({ min: 1, max: 3 }),
+      };
+      const action = fc.oneof(
+        fc.record({ type: fc.constant('propose' as const), ...position }),
+        fc.record({ type: fc.constant('apply' as const), ...position }),
+        fc.record({ type: fc.constant('wait' as const), ms: fc.integer({ min: 1, max: 3_000 }) }),
+      );
+      const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
+        const { clock, proposals, ended: outcomesByName, propose, apply } = startProposals();
+        const proposed: { name: string; index: number; term: number; atMs: number }[] = [];
+        const pending = () => proposed.filter(({ name }) => outcomesByName[name]!.length === 0);
+        for (const step of actions) {
+          if (step.type === 'wait') clock.advance(step.ms);
+          else if (step.type === 'apply') {
+            const affected = pending().filter(({ index }) => index === step.index);
+            apply(step.index, step.term);
+            for (const { name, term } of affected) {
+              expect(outcomesByName[name]).toEqual([term === step.term ? 'done' : 'notDone']);
+            }
+          } else if (
+            proposed.every(({ index, term }) => index !== step.index || term < step.term)
+          ) {
+            // A leader appends at an index once per term, and terms only increase.
+            const name = `${proposed.length}`;
+            proposed.push({ name, index: step.index, term: step.term, atMs: clock.monotonicMs() });
+            propose(name, step.index, step.term);
           }
-        } else if (proposed.every(({ index, term }) => index !== step.index || term < step.term)) {
-          // A leader appends at an index once per term, and terms only increase.
-          const name = `${proposed.length}`;
-          proposed.push({ name, index: step.index, term: step.term, atMs: clock.monotonicMs() });
-          propose(name, step.index, step.term);
+          for (const { name, atMs } of pending()) {
+            expect(clock.monotonicMs() - atMs, name).toBeLessThan(timeoutMs);
+          }
         }
-        for (const { name, atMs } of pending()) {
-          expect(clock.monotonicMs() - atMs, name).toBeLessThan(timeoutMs);
-        }
-      }
-      proposals.abandon('stopped');
-      for (const { name } of proposed) expect(outcomesByName[name]).toHaveLength(1);
-      expect(clock.timers).toBe(0);
-    });
-    fc.assert(property, { seed: 1, numRuns: 300 });
-  });
+        proposals.abandon('stopped');
+        for (const { name } of proposed) expect(outcomesByName[name]).toHaveLength(1);
+        expect(clock.timers).toBe(0);
+      });
+      await fc.assert(property, { seed: 1, numRuns: 300 });
+    },
+  );
 });

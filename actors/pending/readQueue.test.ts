@@ -131,7 +131,7 @@ describe('reads', () => {
     expect(queue.nextBatch()).toBeDefined();
   });
 
-  it('complete once each, and never before their read index is applied', slow, () => {
+  it('complete once each, and never before their read index is applied', slow, async () => {
     const action = fc.oneof(
       fc.constant({ type: 'read' } as const),
       fc.constant({ type: 'ask' } as const),
@@ -164,7 +164,7 @@ describe('reads', () => {
       queue.rejectPending('stopped');
       for (const answer of Object.values(outcomes)) expect(answer).toHaveLength(1);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });
 

@@ -8,8 +8,8 @@ const step = fc.record({
   isTaken: fc.boolean(),
 });
 
-it('behaves like a Map, however far apart the keys are', slow, () => {
-  fc.assert(
+it('behaves like a Map, however far apart the keys are', slow, async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const [sequenceMap, map] = [
         new SequenceMap<{ at: number }>(),

@@ -105,7 +105,9 @@ export function playBackupPause(dice: Dice): void {
     lastApplied: 1,
     stateMachine: { lookAhead: logsDecisions || undefined },
     pause: { begin: () => (isPaused = true), end: () => (isPaused = false) },
-    flush: () => void actor.lastIndex++,
+    flush: () => {
+      actor.lastIndex++;
+    },
     read: (done: (reason?: string) => void) => done(reason),
     whenApplied(index: number, done: (reason?: string) => void) {
       actor.lastApplied = index;

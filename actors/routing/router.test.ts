@@ -179,7 +179,7 @@ describe('a request', () => {
 });
 
 describe('the commands of one caller', () => {
-  it('take effect in order and at most once, across leader changes', slow, () => {
+  it('take effect in order and at most once, across leader changes', slow, async () => {
     const action = fc.oneof(
       { weight: 3, arbitrary: fc.constant('ask' as const) },
       { weight: 3, arbitrary: fc.constant('take' as const) },
@@ -228,7 +228,7 @@ describe('the commands of one caller', () => {
       rejectAll();
       for (const outcomes of Object.values(ended)) expect(outcomes).toHaveLength(1);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });
 

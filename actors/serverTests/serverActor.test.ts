@@ -272,7 +272,7 @@ describe('a proposal', () => {
     expect(s1.status).toMatchObject({ role: 'leader', lastApplied: 3 });
   });
 
-  it('ends according to the entry at its index, under random events', slow, () => {
+  it('ends according to the entry at its index, under random events', slow, async () => {
     const action = fc.oneof(
       fc.constant('propose'),
       fc.constant('turn'),
@@ -312,7 +312,7 @@ describe('a proposal', () => {
       }
       expect(accepted.filter(({ endings }) => endings.length === 0).length).toBeLessThan(9);
     });
-    fc.assert(property, { seed: 1, numRuns: 20 });
+    await fc.assert(property, { seed: 1, numRuns: 20 });
   });
 });
 

@@ -158,7 +158,9 @@ describe('a listener that stops the server', () => {
     let cleanups = 0;
     const lead = () => {
       s1.actor.stop(() => {});
-      return () => void cleanups++;
+      return () => {
+        cleanups++;
+      };
     };
     const s1: ActorHarness = new ActorHarness({ stateMachine: stateMachineOf({ lead }) });
     s1.asServing();

@@ -114,7 +114,7 @@ describe('a leader with too many uncommitted bytes', () => {
     expect(remainingCapacity(s1)).toBe(uncommittedBytesMax);
   });
 
-  it('keeps an exact count under random events', slow, () => {
+  it('keeps an exact count under random events', slow, async () => {
     const action = fc.constantFrom('propose', 'turn', 'replicate', 'overrule', 'lose', 'elect');
     const property = fc.property(fc.array(action, { maxLength: 40, size: 'max' }), (actions) => {
       const s1 = serving();
@@ -135,7 +135,7 @@ describe('a leader with too many uncommitted bytes', () => {
       s1.isReplicated();
       expect(remainingCapacity(s1)).toBe(uncommittedBytesMax);
     });
-    fc.assert(property, { seed: 1, numRuns: 40 });
+    await fc.assert(property, { seed: 1, numRuns: 40 });
   });
 });
 

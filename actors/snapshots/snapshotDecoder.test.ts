@@ -51,7 +51,7 @@ function buildStream(
 /** Splits a snapshot into its frames. */
 function framesOf(bytes: Uint8Array): (readonly [number, Uint8Array])[] {
   const frames: (readonly [number, Uint8Array])[] = [];
-  for (let offset = snapshotFormat.prologueBytes; offset < bytes.length; ) {
+  for (let offset = snapshotFormat.prologueBytes; offset < bytes.length;) {
     const length = Buffer.from(bytes).readUInt32LE(offset);
     frames.push([bytes[offset + 4]!, bytes.subarray(offset + 9, offset + 9 + length)]);
     offset += 9 + length;

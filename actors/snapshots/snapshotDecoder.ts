@@ -84,7 +84,7 @@ export class SnapshotDecoder {
 
   *#parse(): ByteParser<never> {
     this.#readPrologue(yield prologueBytes);
-    for (let previousCode = 0; previousCode !== sectionCodes.end; ) {
+    for (let previousCode = 0; previousCode !== sectionCodes.end;) {
       this.#frameOffset = this.#feed.offset;
       const frameHeader = yield frameHeaderBytes;
       const length = loadU32(frameHeader, 0);

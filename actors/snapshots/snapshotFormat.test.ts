@@ -11,9 +11,9 @@ import { SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, snapshotFormat } from './snapshotFormat.js';
 
 describe('a snapshot', () => {
-  it('round-trips, however the stream is chunked', () => {
+  it('round-trips, however the stream is chunked', async () => {
     const chunks = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(chunks, fc.integer({ min: 1, max: 200 }), (state, chunkBytes) => {
         const { heads, state: restored } = decodeInChunks(
           encodedSnapshot(snapshotContent(...state)),

@@ -94,7 +94,7 @@ export class FrameWriter {
     const frame = this.#frame;
     let end = frameHeaderBytes;
     for (const chunk of chunks) {
-      for (let from = 0; from < chunk.length; ) {
+      for (let from = 0; from < chunk.length;) {
         const to = Math.min(chunk.length, from + frame.length - end);
         frame.set(chunk.subarray(from, to), end);
         end += to - from;

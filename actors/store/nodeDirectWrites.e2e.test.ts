@@ -48,7 +48,7 @@ it(
   'produces the same file as ordinary writes, for any offsets and prior content',
   slow,
   async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.constantFrom(100, 8_192, 20_000, 3 * 2 ** 20),
       fc.boolean(),
       fc.array(writeArbitrary, { maxLength: 12 }),

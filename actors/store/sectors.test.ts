@@ -18,7 +18,7 @@ describe('sector arithmetic', () => {
     for (const start of [0, 1, 5, 511]) {
       for (const offset of [0, 3, 508, 511]) {
         let count = 0;
-        for (let index = start; index < 5_900; ) {
+        for (let index = start; index < 5_900;) {
           const next = Math.min(5_900, index + 512 - ((offset + index - start) % 512));
           if (bytes.subarray(index, next).every((byte) => byte === 0)) count++;
           index = next;

@@ -63,7 +63,7 @@ export class RawClient {
       });
       this.socket = socket;
     }
-    this.socket.on('data', (chunk) => reader.push(chunk, (body) => this.frames.push(body)));
+    this.socket.on('data', (chunk: Buffer) => reader.push(chunk, (body) => this.frames.push(body)));
     this.socket.on('error', () => {});
     this.socket.on('close', () => {
       this.isClosed = true;
@@ -100,7 +100,7 @@ export async function startSilentServer(
     const reader = new FrameReader();
     let isFirst = true;
     socket.on('error', () => {});
-    socket.on('data', (chunk) =>
+    socket.on('data', (chunk: Buffer) =>
       reader.push(chunk, (body, part) => {
         if (isFirst) socket.write(frame((writer) => encodeReply(writer, reply)));
         else onFrame(body, part);
@@ -125,7 +125,7 @@ export async function startTlsServer(
   const server = createTlsServer({ ...tls, rejectUnauthorized: false }, (socket) => {
     sockets.push(socket);
     socket.on('error', () => {});
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       listener.receivedBytes += chunk.length;
     });
   });

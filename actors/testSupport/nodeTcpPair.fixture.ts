@@ -50,7 +50,9 @@ export async function tcpPair(a: TcpOptions = {}, b: TcpOptions = a): Promise<Tc
       servers,
       knownStores: {},
     }),
-    close: async () => void (await Promise.all(transports.map(closeTransport))),
+    close: async () => {
+      await Promise.all(transports.map(closeTransport));
+    },
   };
 }
 

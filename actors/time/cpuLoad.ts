@@ -12,7 +12,7 @@
  */
 
 interface NodeProcess {
-  /** Loads a built-in Node module without an import. Available since Node 20.16. */
+  /** Loads a built-in Node module without an import. */
   getBuiltinModule?(id: 'node:fs'): { readFileSync(path: string, encoding: 'latin1'): string };
   getBuiltinModule?(id: 'node:os'): { availableParallelism(): number };
 }

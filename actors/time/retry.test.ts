@@ -58,7 +58,9 @@ describe('a sleep', () => {
     const clock = {
       schedule() {
         timerCount++;
-        return () => void timerCount--;
+        return () => {
+          timerCount--;
+        };
       },
     };
     const controller = new AbortController();

@@ -82,8 +82,8 @@ describe('forwarded requests and responses on the wire', () => {
     expect(decodeForwardRequest(encode(withSession))).toEqual({ id: 1, term: 2, ...withSession });
   });
 
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(id, id, request, responses, (number, term, original, response) => {
         const sent = bytesOf((writer) => encodeForwardRequest(writer, number, term, original));
         expect(decodeForwardRequest(sent)).toEqual({ id: number, term, ...original });
@@ -117,7 +117,7 @@ describe('forwarded requests and responses on the wire', () => {
     expect(isLongLivedRequest(Uint8Array.of())).toBe(false);
   });
 
-  it('cause only WireError when they are truncated, corrupted or random', slow, () => {
+  it('cause only WireError when they are truncated, corrupted or random', slow, async () => {
     const onlyWireErrors = (read: () => unknown) => {
       try {
         read();
@@ -125,7 +125,7 @@ describe('forwarded requests and responses on the wire', () => {
         expect(error).toBeInstanceOf(WireError);
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(
         bytes,
         responses,

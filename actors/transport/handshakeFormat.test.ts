@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { slow } from '../../testSupport/sampling.js';
 import { ByteWriter } from '../wire/bytes.js';
 import { WireError } from '../wire/wireError.js';
@@ -68,8 +69,8 @@ const addressAndTimeBytes = ({ address }: Hello) =>
 const replyBytes = (reply: HandshakeReply) => bytesOf((writer) => encodeReply(writer, reply));
 
 describe('the two frames of a handshake', () => {
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(hellos, replies, (hello, reply) => {
         expect(decodeHello(helloBytes(hello))).toEqual(hello);
         expect(decodeReply(replyBytes(reply))).toEqual(reply);
@@ -83,12 +84,12 @@ describe('the two frames of a handshake', () => {
       { index: 7, bindsReceiver: true },
       { index: 2 ** 40, bindsReceiver: false },
     ];
-    const hello = { ...fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!, skips };
+    const hello = { ...sample(hellos, { seed: 1, numRuns: 1 })[0]!, skips };
     expect(decodeHello(helloBytes(hello))).toEqual(hello);
   });
 
-  it('ignore trailing fields from later versions', () => {
-    fc.assert(
+  it('ignore trailing fields from later versions', async () => {
+    await fc.assert(
       fc.property(hellos, replies, fc.uint8Array(), (hello, reply, trailing) => {
         expect(decodeHello(Uint8Array.of(...helloBytes(hello), ...trailing))).toEqual(hello);
         expect(decodeReply(Uint8Array.of(...replyBytes(reply), ...trailing))).toEqual(reply);
@@ -98,9 +99,9 @@ describe('the two frames of a handshake', () => {
   });
 
   it('use defaults for the fields that older releases omit', () => {
-    const sample = fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!;
-    const withoutTime = { ...sample, wallMs: 0 };
-    expect(decodeHello(helloBytes(sample).subarray(0, -timeBytes))).toEqual(withoutTime);
+    const current = sample(hellos, { seed: 1, numRuns: 1 })[0]!;
+    const withoutTime = { ...current, wallMs: 0 };
+    expect(decodeHello(helloBytes(current).subarray(0, -timeBytes))).toEqual(withoutTime);
     const hello = { ...withoutTime, ...noAddress };
     const bytes = helloBytes(hello);
     expect(decodeHello(bytes.subarray(0, bytes.length - addressAndTimeBytes(hello)))).toEqual(
@@ -115,8 +116,8 @@ describe('the two frames of a handshake', () => {
     expect(decodeReply(replyBytes(removed).subarray(0, -1))).toEqual(withoutCause);
   });
 
-  it('are rejected if they are truncated or random', slow, () => {
-    fc.assert(
+  it('are rejected if they are truncated or random', slow, async () => {
+    await fc.assert(
       fc.property(hellos, replies, fc.nat(), fc.uint8Array(), (hello, reply, cut, random) => {
         const [encodedHello, encodedReply] = [helloBytes(hello), replyBytes(reply)];
         const lengthWithoutAddress = encodedHello.length - addressAndTimeBytes(hello);
@@ -145,7 +146,7 @@ it('a refusal names the other cluster, and unknown codes are refused', () => {
   const [replyWriter, helloWriter] = [new ByteWriter(), new ByteWriter()];
   const refusal = { type: 'refused', reason: 'no', cause: 'otherCluster', clusterId: 'x' } as const;
   encodeReply(replyWriter, refusal);
-  encodeHello(helloWriter, fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!);
+  encodeHello(helloWriter, sample(hellos, { seed: 1, numRuns: 1 })[0]!);
   expect(decodeReply(replyWriter.finish())).toEqual(refusal);
   expect(() => decodeReply(replyWriter.finish().with(0, 9))).toThrow('not a handshake');
   expect(() => decodeReply(replyWriter.finish().with(4, 9))).toThrow('unknown reply code');

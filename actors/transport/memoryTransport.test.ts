@@ -20,7 +20,14 @@ async function makePair(): Promise<TransportPair> {
   const network = memoryNetwork({ defer: (run) => clock.defer(run) });
   const a = network.transport('a');
   const b = network.transport('b');
-  return { a, b, options, close: async () => void (await Promise.all([a, b].map(closeTransport))) };
+  return {
+    a,
+    b,
+    options,
+    close: async () => {
+      await Promise.all([a, b].map(closeTransport));
+    },
+  };
 }
 
 function options(serverId: string): TransportOptions {

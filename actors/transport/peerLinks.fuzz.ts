@@ -234,7 +234,9 @@ export const playListener = onVirtualNode(async (node, dice) => {
   server.clients$.subscribe((it) => it.answer({ type: 'threw', message: '' }));
   const clients: Pick<Transport, 'close'>[] = [];
   let strangers: number[] = [];
-  const arrive = (): void => void (strangers.length === strangersMax && strangers.shift());
+  const arrive = (): void => {
+    if (strangers.length === strangersMax) strangers.shift();
+  };
   const steps = drawSteps(dice, 12, {
     leave: () => clients.pop()?.close(ignore),
     connectStranger(

@@ -28,8 +28,8 @@ function read(reader: ByteReader, { type, value }: Value): number | string | Uin
 }
 
 describe('bytes', () => {
-  it('round-trip with any initial capacity', () => {
-    fc.assert(
+  it('round-trip with any initial capacity', async () => {
+    await fc.assert(
       fc.property(values, fc.nat(64), (written, capacity) => {
         const writer = new ByteWriter(capacity);
         for (const value of written) write(writer, value);

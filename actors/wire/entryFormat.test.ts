@@ -17,8 +17,8 @@ const entries = fc.record({
 });
 
 describe('an encoded entry', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(fc.array(entries), (written) => {
         const writer = new ByteWriter();
         for (const entry of written) writeEntry(writer, entry);
@@ -32,8 +32,8 @@ describe('an encoded entry', () => {
     );
   });
 
-  it('is decoded or rejected with a RangeError, for any input', slow, () => {
-    fc.assert(
+  it('is decoded or rejected with a RangeError, for any input', slow, async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (randomBytes) => {
         try {
           expect(readEntry(new ByteReader(randomBytes)).bytes.length).toBeLessThan(

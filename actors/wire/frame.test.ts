@@ -27,10 +27,10 @@ function* chunksOf(stream: Uint8Array, bytes: number): Generator<Uint8Array> {
 }
 
 describe('FrameReader', () => {
-  it('returns the frames of a stream, however it is chunked', () => {
+  it('returns the frames of a stream, however it is chunked', async () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
     const chunkLengths = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, chunkLengths, (sent, lengths) => {
         const stream = streamOf(sent);
         const chunks: Uint8Array[] = [];

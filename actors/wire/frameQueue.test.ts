@@ -41,8 +41,8 @@ const lengths = fc.oneof(
 );
 
 describe('FrameQueue', () => {
-  it('preserves the order of messages and counts their bytes', () => {
-    fc.assert(
+  it('preserves the order of messages and counts their bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(lengths, { maxLength: 8 }), fc.nat(8), (sizes, firstCount) => {
         const queue = new FrameQueue();
         const bodies = sizes.map((length, i) => bodyOf(length, i + 1));

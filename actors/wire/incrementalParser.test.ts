@@ -12,8 +12,8 @@ function* parseLengths(lengths: readonly number[]): ByteParser<number[][]> {
 const lengths = fc.array(fc.nat(9), { maxLength: 8 });
 
 describe('ByteFeed', () => {
-  it('gives the parser exactly the requested lengths, however the input is chunked', () => {
-    fc.assert(
+  it('gives the parser exactly the requested lengths, however the input is chunked', async () => {
+    await fc.assert(
       fc.property(lengths, lengths, (readLengths, chunkLengths) => {
         const total = readLengths.reduce((sum, length) => sum + length, 0);
         const bytes = Uint8Array.from({ length: total }, (_, index) => index);

@@ -31,13 +31,6 @@ export function transientBytes(length: number): Uint8Array {
   return scratch.subarray(0, length);
 }
 
-const loneSurrogate = /\p{Surrogate}/u;
-
-/** Whether a text has no lone surrogate, so that UTF-8 preserves it. */
-export function isWellFormed(text: string): boolean {
-  return (text as { isWellFormed?(): boolean }).isWellFormed?.() ?? !loneSurrogate.test(text);
-}
-
 /** Returns a text's UTF-8, in the buffer of {@link transientBytes}. */
 export function transientUtf8Of(text: string): Uint8Array {
   if (scratch.length < 3 * text.length) scratch = new Uint8Array(4 * text.length);

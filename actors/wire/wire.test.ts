@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Entry, entryKinds, proposal } from '../../machines/state/entry.js';
 import type { AppendEntriesRequest, Message } from '../../machines/state/messages.js';
 import { withReport } from '../../machines/state/messages.js';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { slow } from '../../testSupport/sampling.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { decodeMessage, encodeMessage, largePayloadOf, mayCarryEntries } from './wire.js';
@@ -151,8 +152,8 @@ const entry: Entry = {
 };
 
 describe('messages on the wire', () => {
-  it('round-trip, except for the sender and the arrival time', () => {
-    fc.assert(
+  it('round-trip, except for the sender and the arrival time', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         expect(decoded(encoded(message))).toEqual(message);
       }),
@@ -218,10 +219,10 @@ describe('messages on the wire', () => {
     expect([...bytes.subarray(-3)]).toEqual([1, 2, 3]);
   });
 
-  it('are recognized by their length as possibly carrying entries', () => {
+  it('are recognized by their length as possibly carrying entries', async () => {
     const empty = { ...entry, bytes: new Uint8Array(0) };
     expect(mayCarryEntries(encoded({ ...heartbeat, entries: [empty] }))).toBe(true);
-    fc.assert(
+    await fc.assert(
       fc.property(messages, (message) => {
         const carriesEntries = 'entries' in message && message.entries.length > 0;
         if (carriesEntries) expect(mayCarryEntries(encoded(message))).toBe(true);
@@ -236,8 +237,8 @@ describe('messages on the wire', () => {
 });
 
 describe('malformed bytes on the wire', () => {
-  it('are rejected wherever a message is truncated', slow, () => {
-    fc.assert(
+  it('are rejected wherever a message is truncated', slow, async () => {
+    await fc.assert(
       fc.property(
         messages,
         fc.double({ min: 0, max: 1, maxExcluded: true }),
@@ -251,9 +252,9 @@ describe('malformed bytes on the wire', () => {
     );
   });
 
-  it('are rejected or decoded faithfully when a message is corrupted', slow, () => {
+  it('are rejected or decoded faithfully when a message is corrupted', slow, async () => {
     const change = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         messages,
         fc.array(change, { minLength: 1, maxLength: 4 }),
@@ -269,8 +270,8 @@ describe('malformed bytes on the wire', () => {
     );
   });
 
-  it('cause no error other than WireError when they are random', () => {
-    fc.assert(
+  it('cause no error other than WireError when they are random', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void tryDecode(bytes)),
       { seed: 1, numRuns: 500 },
     );
@@ -299,7 +300,7 @@ it.each([
   [[65_536], true],
   [[65_536, 1], false],
 ])('entries of %j bytes arrive, with a separate payload: %s', (lengths, isSeparate) => {
-  const [header] = fc.sample(appendEntriesRequest, { seed: 1, numRuns: 1 });
+  const [header] = sample(appendEntriesRequest, { seed: 1, numRuns: 1 });
   const sized = lengths.map((length, n) => ({
     ...proposal('command', new Uint8Array(length).fill(7)),
     index: n + 1,

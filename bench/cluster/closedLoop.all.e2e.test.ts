@@ -1,4 +1,4 @@
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Load, LoadGenerator } from './closedLoop.js';
@@ -94,7 +94,7 @@ function fakeGrpc(
   onCall: (path: string, request: Buffer) => void,
 ): Promise<number> {
   const server = createHttp2Server();
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     const parts: Buffer[] = [];
     stream.on('data', (part: Buffer) => parts.push(part));
     stream.on('end', () => {

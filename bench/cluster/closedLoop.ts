@@ -25,9 +25,7 @@ export interface Load {
 
 /** When to stop sending: after a duration or a number of operations, or when a promise settles. */
 export type StopCondition =
-  | { readonly ms: number }
-  | { readonly operations: number }
-  | { readonly ended: Promise<unknown> };
+  { readonly ms: number } | { readonly operations: number } | { readonly ended: Promise<unknown> };
 
 export interface LoadResult {
   readonly operations: number;

@@ -26,7 +26,12 @@ const counter = createMachine({
     },
   },
 });
-const work = activity(() => new Promise(() => void attempts.count++));
+const work = activity(
+  () =>
+    new Promise(() => {
+      attempts.count++;
+    }),
+);
 const job = setup({ actors: { work } }).createMachine({ invoke: { src: 'work' } });
 
 export const machines: Replicated<any> = replicate({ counter, job });

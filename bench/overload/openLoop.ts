@@ -133,7 +133,9 @@ async function runOpenLoop(
 ) {
   const { term } = await target.cluster.leader();
   const counts = { done: 0, notDone: 0, unknown: 0 };
-  const countedCall = async (): Promise<void> => void counts[await call()]++;
+  const countedCall = async (): Promise<void> => {
+    counts[await call()]++;
+  };
   const offerHalf = async () => {
     const [{ done }, startMs] = [counts, performance.now()];
     const calls = await offer(countedCall, loadMargin * factor * capacity, seconds / 2);
@@ -181,7 +183,7 @@ async function offer(call: () => Promise<void>, rate: number, seconds: number) {
 /** Returns the failed readiness probes, and the operator's longest wait (infinite on failure). */
 async function observe(target: Target, seconds: number) {
   let [unreadyCount, operatorMs] = [0, 0];
-  for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + 1_000 * seconds; performance.now() < endMs;) {
     const startMs = performance.now();
     await target.operate().catch(() => (operatorMs = Infinity));
     operatorMs = Math.max(operatorMs, performance.now() - startMs);

@@ -11,6 +11,7 @@ import {
 import { getShortestPaths, getSimplePaths } from 'xstate/graph';
 import { activeNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { doubtKinds } from '../../properties/search/doubts.js';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { historyText, stateText } from '../../testing/charts/formatState.js';
 import { canReceive } from '../../testing/charts/model/childActors.js';
 import { MachineModel, type Model, type ModelState } from '../../testing/charts/model/model.js';
@@ -163,7 +164,7 @@ export function commandSuite(chart: Chart, stepCount: number, seed: number): Sui
     fc.constant(command(() => waitEvent)),
   ];
   const lists = fc.commands(commands, { maxCommands: 50, size: 'max' });
-  const tests = fc.sample(lists, { seed, numRuns: Math.ceil(stepCount / 2) }).map((list) => {
+  const tests = sample(lists, { seed, numRuns: Math.ceil(stepCount / 2) }).map((list) => {
     const recorder = new Recorder(model);
     fc.modelRun(() => ({ model: recorder, real: undefined }), list);
     return recorder.steps;

@@ -55,7 +55,7 @@ export async function repairActors(
   try {
     for (const key of keys) await repair({ machine, key });
     isComplete = keys.length > 0;
-    for (let cursor: string | undefined; !isComplete; ) {
+    for (let cursor: string | undefined; !isComplete;) {
       const result = await repair({ where: { ...filter, machine }, limit: pageLength, cursor });
       if (result.isAborted) throw new CliError('gave up early; more instances may match');
       ({ cursor } = result);

@@ -166,6 +166,6 @@ describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
         Buffer.concat([...store.machine.snapshot()]).equals(Buffer.concat([...old.snapshot()])),
       ).toBe(true);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });

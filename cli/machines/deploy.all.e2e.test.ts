@@ -182,7 +182,9 @@ function startSales({ clients }: Cluster): () => Promise<void> {
 /** Returns the function that starts a worker, and stops the previous one. */
 function workerOf(folder: string, { layout }: Cluster): (env: NodeJS.ProcessEnv) => Promise<void> {
   const runs: CommandRun[] = [];
-  onTestFinished(async () => void (await Promise.all(runs.map((run) => run.kill()))));
+  onTestFinished(async () => {
+    await Promise.all(runs.map((run) => run.kill()));
+  });
   return async (env) => {
     const previous = runs.at(-1);
     const args = ['worker', 'machines.js', `--servers=${layout.members.join()}`];

@@ -32,7 +32,7 @@ const invoices = `
     luxon: DateTime.fromMillis(0).toLocaleString(DateTime.TIME_24_SIMPLE),
     locale: DateTime.now().locale,
     dateFns: format(0, 'HH:mm'),
-    zone: globalThis.Temporal?.Now.timeZoneId() ?? DateTime.now().zoneName,
+    zone: Temporal.Now.timeZoneId(),
     amount: new Decimal('2.675').toFixed(2),
     sample: _.sample([7]),
   });
@@ -41,7 +41,7 @@ const invoices = `
     for (let n = 0; n < 20; n++) new Decimal('1.05').pow('30.5');
     draft.lines.push(z.object({ n: z.number() }).parse(event).n);
     draft.inside = observe();
-    draft.lagMs = (globalThis.Temporal?.Now.instant().epochMilliseconds ?? _.now()) - Date.now();
+    draft.lagMs = Temporal.Now.instant().epochMilliseconds - Date.now();
   });
   const onDone = { actions: assign({ outside: ({ event }) => event.output }) };
   const invoice = createMachine({

@@ -63,7 +63,7 @@ export class CheckedLoad {
   async #count(redis: Redis, client: number): Promise<void> {
     const [key, amount] = [`counter${this.#ledger.size}`, 1_000_003 + client];
     this.#ledger.set(key, [0]);
-    for (let value = 0; !this.#isStopped; ) {
+    for (let value = 0; !this.#isStopped;) {
       await sleep(pauseMs);
       const sentMs = performance.now();
       const [before, write, after] = (await redis

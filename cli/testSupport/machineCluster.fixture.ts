@@ -19,7 +19,9 @@ export async function machineCluster({ folder }: TempWorkspace, groups: number, 
   const layout = await ClusterLayout.reserve(3, groups);
   const ports = await freePorts(6);
   const runs: CommandRun[] = [];
-  onTestFinished(async () => void (await Promise.all(runs.map((run) => run.kill()))));
+  onTestFinished(async () => {
+    await Promise.all(runs.map((run) => run.kill()));
+  });
   const serve = (n: number, start: Start, ...flags: string[]) => {
     const { main = mainPath, module = 'machines.js', env } = start;
     const listeners = [`--web=127.0.0.1:${ports[n]}`, `--http=127.0.0.1:${ports[3 + n]}`];

@@ -139,7 +139,7 @@ it.each([
   }
 });
 
-it('serve exits with 0 after it has waited for both a stuck activity and a stuck client', async () => {
+it('serve exits with 0 after waiting for both a stuck activity and a stuck client', async () => {
   const project = projectWith({ 'machines.js': source });
   const { layout, runs } = await machineCluster(project, 1, {
     env: { RAFTCHART_DRAIN_MS: '5500' },

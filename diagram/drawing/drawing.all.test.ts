@@ -78,9 +78,9 @@ describe('a drawing', () => {
     expect(new Set(placed.map(({ box }) => box.y)).size).toBe(1);
   });
 
-  it('of any row of states has no overlapping labels', () => {
+  it('of any row of states has no overlapping labels', async () => {
     const step = fc.record({ from: fc.nat(4), to: fc.nat(4), hasGuard: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const drawing = rowLayout(chartOf(machineOf(steps)));
         // Partly overlapping edges must cross somewhere, but labels must stay clear.

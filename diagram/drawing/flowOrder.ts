@@ -34,7 +34,7 @@ export function flowOrder(
       searches.set(id, search);
       path.push([id, successors.get(id)!.toReversed()]);
     };
-    for (enter(start); path.length > 0; ) {
+    for (enter(start); path.length > 0;) {
       const [id, remaining] = path.at(-1)!;
       const next = remaining.pop();
       if (next === undefined) path.pop();

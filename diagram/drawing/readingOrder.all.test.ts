@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { type Chart, chartOf, statesOf } from '../chart.js';
 import { diffCharts } from '../chartDiff.js';
 import { randomMachines } from '../testSupport/randomCharts.fixture.js';
@@ -54,23 +55,22 @@ const nested = randomMachines(2 * count, {
 }).map((machine) => chartOf(machine));
 
 /** Pairs of versions. The second loses a state, and gains one and some transitions. */
-const edits = fc
-  .sample(fc.array(fc.noBias(fc.tuple(fc.nat(8), fc.nat(8))), { minLength: 16, maxLength: 16 }), {
+const edits = sample(
+  fc.array(fc.noBias(fc.tuple(fc.nat(8), fc.nat(8))), { minLength: 16, maxLength: 16 }),
+  {
     seed: 1,
     numRuns: count,
-  })
-  .map((links) =>
-    [8, 3].map((missing, version) => {
-      const own = links.slice(2 * version, 13 + 3 * version).filter(([, to]) => to !== missing);
-      const on = (i: number) =>
-        Object.fromEntries(
-          own.filter(([from]) => from === i).map(([, to]) => [`e${to}`, `s${to}`]),
-        );
-      const numbers = [0, 1, 2, 3, 4, 5, 6, 7, 8].filter((i) => i !== missing);
-      const states = Object.fromEntries(numbers.map((i) => [`s${i}`, { on: on(i) }]));
-      return chartFrom({ initial: 's0', states });
-    }),
-  );
+  },
+).map((links) =>
+  [8, 3].map((missing, version) => {
+    const own = links.slice(2 * version, 13 + 3 * version).filter(([, to]) => to !== missing);
+    const on = (i: number) =>
+      Object.fromEntries(own.filter(([from]) => from === i).map(([, to]) => [`e${to}`, `s${to}`]));
+    const numbers = [0, 1, 2, 3, 4, 5, 6, 7, 8].filter((i) => i !== missing);
+    const states = Object.fromEntries(numbers.map((i) => [`s${i}`, { on: on(i) }]));
+    return chartFrom({ initial: 's0', states });
+  }),
+);
 
 describe.each(layouts)('the layout "%s"', (_name, layout) => {
   it('follows the flow of a long process', async () => {

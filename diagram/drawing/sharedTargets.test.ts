@@ -64,9 +64,9 @@ describe('a shared target', () => {
   });
 });
 
-it('in any nested chart, arrows reach the same states, and rows make up for the others', () => {
+it('in any nested chart, arrows reach the same states, and rows make up for the rest', async () => {
   const link = fc.noBias(fc.tuple(fc.nat(15), fc.nat(15)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(link, { minLength: 25, maxLength: 60, size: 'max' }), (links) => {
       // The states 0 to 3 each have three of the others as children.
       const stateOf = (i: number): object => ({

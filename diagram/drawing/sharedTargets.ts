@@ -78,9 +78,7 @@ function edgesAsRows(chart: Chart): readonly Edge[] {
 
 /** Dijkstra's algorithm. Of equally short ways, a state gets the one that is found first. */
 function shortestWays(start: string, links: readonly Link[]): ReadonlyMap<string, Way> {
-  const outgoing = new Map(
-    groupBy(links, ({ from }) => from).map((group) => [group[0]!.from, group]),
-  );
+  const outgoing = Map.groupBy(links, ({ from }) => from);
   const ways = new Map<string, Way>([[start, { length: 0 }]]);
   const open = new Set([start]);
   while (open.size > 0) {

@@ -37,9 +37,9 @@ describe('wrapping a line', () => {
     expect(texts(wrap(line('漢字漢字'), 3))).toEqual(['漢字漢', '字']);
   });
 
-  it('keeps every word, and exceeds the limit only with a single word', slow, () => {
+  it('keeps every word, and exceeds the limit only with a single word', slow, async () => {
     const phrase = fc.array(fc.stringMatching(/^[\w.(=]{1,20}$/u), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(phrase), fc.nat(30), (phrases, extra) => {
         const lines = texts(wrap(line(...phrases.map((words) => words.join(' '))), extra + 1));
         expect(lines.flatMap((item) => item.split(' '))).toEqual(phrases.flat());

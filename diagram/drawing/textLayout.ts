@@ -66,7 +66,7 @@ export function wrap(line: TextLine, lengthMax: number): readonly TextLine[] {
 
 function splitSpan({ text, tone }: TextSpan, lengthMax: number): readonly TextSpan[] {
   const fragments: TextSpan[] = [];
-  for (let rest = text; rest !== ''; ) {
+  for (let rest = text; rest !== '';) {
     const fragment = rest.slice(0, breakPosition(rest, lengthMax));
     fragments.push({ text: fragment.trimEnd(), tone });
     rest = rest.slice(fragment.length);

@@ -5,6 +5,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type AnyStateMachine, and, createActor, createMachine, not, or, stateIn } from 'xstate';
 import { activeStateNodes } from '../../machines/xstate/xstateInternals.js';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { chartOf } from '../chart.js';
 import { safeIdentifiers } from '../escaping.js';
 import { randomMachines } from '../testSupport/randomCharts.fixture.js';
@@ -100,7 +101,7 @@ it('SCXML takes the same transitions as XState in random charts', async () => {
     guardOf: (pick) => pick([undefined, pick(guards)]),
   });
   const events = fc.array(fc.constantFrom(...types), { minLength: 12, maxLength: 12 });
-  const runs = fc.sample(events, { seed: 1, numRuns: machines.length });
+  const runs = sample(events, { seed: 1, numRuns: machines.length });
   for (const [i, machine] of machines.entries()) await expectSameSteps(machine, runs[i]!);
 });
 

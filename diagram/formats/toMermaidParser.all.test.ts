@@ -38,7 +38,7 @@ describe('the Mermaid text of a chart', () => {
       fc.string({ unit: 'binary', minLength: 1, maxLength: 5 }).filter((id) => !/[.#]/u.test(id)),
     );
     const names = fc.uniqueArray(name, { minLength: 2, maxLength: 6 });
-    const property = fc.asyncProperty(names, fc.nat(5), async (ids, outer) => {
+    const property = fc.property(names, fc.nat(5), async (ids, outer) => {
       const on = { go: { target: `#${ids[0]}` } };
       const inner = { initial: 'x', states: { x: {} }, entry: 'begin' };
       const states = ids.map((id, n) => [`s${n}`, { id, on, ...(n === outer ? inner : {}) }]);

@@ -93,7 +93,7 @@ export class ChartGraph {
     };
     if (start === this.states[0]) enter(start);
     else follow(this.states[0]!, [start.id]);
-    for (let size = 0; size < reached.size + entered.size; ) {
+    for (let size = 0; size < reached.size + entered.size;) {
       size = reached.size + entered.size;
       for (const state of reached) {
         for (const transition of state.transitions.filter(canFire))

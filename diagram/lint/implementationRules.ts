@@ -14,7 +14,6 @@ import {
   type ImplementationKind,
   keysOf,
   type LintContext,
-  literalPattern,
   referencedName,
   suggestion,
   type Use,
@@ -237,7 +236,7 @@ class ImplementationChecker {
 
 /** Matches a name as a key, method, function or variable, or as the value of a constant. */
 function definitionPattern(kind: ImplementationKind, name: string): RegExp {
-  const text = literalPattern(name);
+  const text = RegExp.escape(name);
   // The use of a delay is a key too, whose value is a transition.
   const colon = kind === 'delays' ? String.raw`:(?!\s*['"{[])` : ':';
   const forms = [

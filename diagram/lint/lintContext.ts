@@ -184,11 +184,6 @@ export function suggestion(name: string, names: readonly string[]): string {
   return nearest === undefined || nearest === name ? '' : `; did you mean ${nearest}?`;
 }
 
-/** Escapes a text for a regular expression. */
-export function literalPattern(text: string): string {
-  return text.replaceAll(/[\\^$.*+?()[\]{}|/]/gu, '\\$&');
-}
-
 /** Returns the keys of a transition in the configuration of its state. */
 export function keysOf(state: ChartState, transition: ChartTransition): Keys {
   const { type, trigger, delay } = transition;

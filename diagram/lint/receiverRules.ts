@@ -11,14 +11,7 @@ import {
 import { type ChartState, chartOf, statesOf } from '../chart.js';
 import { returnedEventType, sourceOf } from '../functionSource.js';
 import { matchesEvent } from './chartGraph.js';
-import {
-  fieldsOf,
-  type LintContext,
-  literalPattern,
-  referencedName,
-  suggestion,
-  type Use,
-} from './lintContext.js';
+import { fieldsOf, type LintContext, referencedName, suggestion, type Use } from './lintContext.js';
 
 /** Matches the start of a call that spawns an actor, up to any of its options. */
 const spawnCall = String.raw`\bspawn(?:Child)?\s*[(<][^]{0,600}?`;
@@ -123,7 +116,7 @@ function checkSend(context: LintContext, use: Use, action: BuiltInFunction): voi
   const maySpawn = written.version === 5 ? spawnWithComputedId : /\bspawn\b/u;
   if ([id, ...ids].some(written.isUnknown) || maySpawn.test(written.source)) return;
   const spawned = new RegExp(
-    String.raw`${spawnCall}(?:\bid:|\bname:|,)\s*['"]${literalPattern(id)}['"]`,
+    String.raw`${spawnCall}(?:\bid:|\bname:|,)\s*['"]${RegExp.escape(id)}['"]`,
     'u',
   );
   const report = (message: string) => context.report('no-receiver', use, message, [spawned]);
@@ -210,7 +203,7 @@ function eventsOfCallback(logic: unknown): ReadonlyMap<string, string> {
 /** Returns the literal event types in the calls that `code` makes of a function. */
 function eventsPassedTo(name: string, code: unknown): readonly string[] {
   if (typeof code !== 'function') return [];
-  const callee = String.raw`(?<![\w$.])(?:enqueue\.)?${literalPattern(name)}`;
+  const callee = String.raw`(?<![\w$.])(?:enqueue\.)?${RegExp.escape(name)}`;
   const event = String.raw`(?:\{ ?type: ?)?(['"])([^'"\\]+)\1 ?[,})]`;
   const call = new RegExp(String.raw`${callee}\( ?${event}`, 'gu');
   return [...sourceOf(code).matchAll(call)].map((match) => match[2]!);

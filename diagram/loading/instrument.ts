@@ -357,7 +357,7 @@ class Instrumenter {
         ? declaredBy(node).some((name) => needed.has(name))
         : [...this.#namesIn(node)].some((name) => needed.has(name) && locals.has(name));
     const kept = new Set<Node>();
-    for (let size = -1; size < kept.size; ) {
+    for (let size = -1; size < kept.size;) {
       size = kept.size;
       for (const node of candidates.filter((item) => !kept.has(item) && isNeeded(item))) {
         kept.add(node);

@@ -42,7 +42,7 @@ interface Compiled {
 /** Packages that work only inside a rendered component. */
 const replacedPackages =
   /^(?:react|react-dom|react-native|@xstate\/(?:react|vue|svelte|solid))(?:\/|$)/u;
-/** Globals that only some versions of Node define. */
+/** Globals of browsers that Node defines too, with other contents. */
 const replacedGlobals = /^(?:navigator|(?:local|session)Storage)$/u;
 const timerGlobals = /^set(?:Timeout|Interval)$/u;
 

@@ -8,7 +8,7 @@
  * rejected.
  *
  * This prevents accidents, and is no sandbox. Node's permission model is no alternative, because
- * it does not cover the network in Node 20 to 24.
+ * it makes a blocked call throw, so the charts after that call would not be defined.
  */
 import fs from 'node:fs';
 import Module, { createRequire, isBuiltin, syncBuiltinESMExports } from 'node:module';

@@ -1,6 +1,7 @@
 /** Test fixture: random machines with nested, parallel, final and history states. */
 import * as fc from 'fast-check';
 import { type AnyStateMachine, createMachine } from 'xstate';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 
 /** Words in several scripts, some with joiners, and text that is syntax in some format. */
 export const awkwardWords: readonly string[] = [
@@ -32,9 +33,9 @@ interface StateConfig {
 
 /** Returns `count` machines. The same arguments give the same machines. */
 export function randomMachines(count: number, options: RandomChartOptions): AnyStateMachine[] {
-  const numbers = fc.infiniteStream(fc.noBias(fc.nat()));
-  return fc.sample(numbers, { seed: 1, numRuns: count }).map((stream) => {
-    return randomMachine((items) => items[stream.next().value % items.length]!, options);
+  const numbers = fc.iterator(fc.noBias(fc.nat()), { minLength: Infinity });
+  return sample(numbers, { seed: 1, numRuns: count }).map((stream) => {
+    return randomMachine((items) => items[stream.next().value! % items.length]!, options);
   });
 }
 

@@ -1,6 +1,6 @@
 # One image for the servers, the workers and the API tier. README.md has the commands.
 # Its servers start like those of deploy/Dockerfile, so it also fits the files in deploy.
-FROM node:22-bookworm-slim
+FROM node:26-bookworm-slim
 WORKDIR /app
 COPY raftchart-*.tgz ./
 RUN echo '{ "type": "module" }' > package.json \

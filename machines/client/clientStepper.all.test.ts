@@ -109,7 +109,7 @@ const actionSequences = fc.array(
 );
 
 describe('the client chart under random events', () => {
-  it('settles each request once, keeps its invariants, and takes every transition', () => {
+  it('settles each request once, keeps its invariants, and takes every transition', async () => {
     const taken = new Set<string>();
     const states = new Set<ClientState>();
     const check = (actions: readonly Action[]) => {
@@ -126,7 +126,7 @@ describe('the client chart under random events', () => {
       expect(settled.toSorted((a, b) => a - b)).toEqual(all);
       checkSends(stage.sends);
     };
-    fc.assert(fc.property(actionSequences, check), { seed: 1, numRuns: 200 });
+    await fc.assert(fc.property(actionSequences, check), { seed: 1, numRuns: 200 });
     expect([...states].sort()).toEqual([
       'closing',
       'draining',

@@ -92,9 +92,11 @@ const nextIndexCases: Cases = {
   },
 };
 
-const propertyCases: Cases = {
-  'needs at most one rejection per conflicting term, plus one for a short log': (start) => {
-    fc.assert(
+const propertyCases = {
+  'needs at most one rejection per conflicting term, plus one for a short log': async (
+    start: StartServer,
+  ) => {
+    await fc.assert(
       fc.property(twoLogs, ([leaderTerms, followerTerms]) => {
         const {
           leader,
@@ -109,7 +111,7 @@ const propertyCases: Cases = {
     );
   },
 
-  'skips a long run of conflicting entries with one rejection': (start) => {
+  'skips a long run of conflicting entries with one rejection': (start: StartServer) => {
     const { follower, refusals: rejections } = syncLogs(
       start,
       [1, ...Array<number>(500).fill(3)],

@@ -134,7 +134,7 @@ const histories = fc.array(fc.tuple(fc.nat(actions.length - 1), fc.nat(19)), {
 });
 
 describe('a snapshot transfer', () => {
-  it('delivers the snapshot intact and resumes replication, despite network faults', () => {
+  it('delivers the snapshot intact and resumes replication, despite network faults', async () => {
     let installedCount = 0;
     const check = (history: readonly (readonly [number, number])[]) => {
       const transfer = new Transfer();
@@ -153,7 +153,7 @@ describe('a snapshot transfer', () => {
       installedCount += transfer.installedCount;
     };
     const numRuns = 60;
-    fc.assert(fc.property(histories, check), { seed: 1, numRuns });
+    await fc.assert(fc.property(histories, check), { seed: 1, numRuns });
     expect(installedCount).toBeGreaterThan(numRuns);
   });
 });

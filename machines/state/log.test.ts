@@ -68,9 +68,9 @@ function applyChange({ log, base: currentBase, model }: Version, operation: Chan
 }
 
 /** Checks a property on every version that random operations produce. */
-function forAllVersions(numRuns: number, check: (version: Version) => void) {
+async function forAllVersions(numRuns: number, check: (version: Version) => void) {
   const changes = fc.array(change, { maxLength: 12, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (operations) => versionsOf(operations).forEach(check)),
     { seed: 1, numRuns },
   );
@@ -80,8 +80,8 @@ const termIn = ({ base: currentBase, model }: Version, index: number) =>
   index === currentBase.index ? currentBase.term : model[index - currentBase.index - 1]?.term;
 
 describe('Log', () => {
-  it('matches the model after any appends, truncations and compactions', () => {
-    forAllVersions(100, ({ log, base: currentBase, model }) => {
+  it('matches the model after any appends, truncations and compactions', async () => {
+    await forAllVersions(100, ({ log, base: currentBase, model }) => {
       expect(log.base).toEqual(currentBase);
       expect(log.length).toBe(model.length);
       expect(log.firstIndex).toBe(currentBase.index + 1);
@@ -92,8 +92,8 @@ describe('Log', () => {
     });
   });
 
-  it('returns the entry and term at each index, and undefined out of range', () => {
-    forAllVersions(25, (version) => {
+  it('returns the entry and term at each index, and undefined out of range', async () => {
+    await forAllVersions(25, (version) => {
       const { log, base: currentBase, model } = version;
       for (const index of boundaryIndexes(log)) {
         expect(log.entryAt(index)).toBe(model[index - currentBase.index - 1]);
@@ -103,14 +103,14 @@ describe('Log', () => {
     });
   });
 
-  it('returns the timestamp of its last entry, or of its base if empty', () => {
-    forAllVersions(25, ({ log, base: currentBase, model }) => {
+  it('returns the timestamp of its last entry, or of its base if empty', async () => {
+    await forAllVersions(25, ({ log, base: currentBase, model }) => {
       expect(log.lastStampMs).toBe((model.at(-1) ?? currentBase).stampMs);
     });
   });
 
-  it('finds the first index of a term (§5.3)', () => {
-    forAllVersions(25, ({ log, base: currentBase, model }) => {
+  it('finds the first index of a term (§5.3)', async () => {
+    await forAllVersions(25, ({ log, base: currentBase, model }) => {
       for (const index of boundaryIndexes(log)) {
         if (index < log.firstIndex || index > log.lastIndex) continue;
         const sameTerm = model.findIndex(({ term }) => term === log.termAt(index));
@@ -119,8 +119,8 @@ describe('Log', () => {
     });
   });
 
-  it('finds the last index with at most a given term (§5.3)', slow, () => {
-    forAllVersions(25, ({ log, base: currentBase, model }) => {
+  it('finds the last index with at most a given term (§5.3)', slow, async () => {
+    await forAllVersions(25, ({ log, base: currentBase, model }) => {
       for (const index of boundaryIndexes(log)) {
         for (const term of [2, 3, 4, 5, 9]) {
           if (index < currentBase.index) continue;
@@ -132,7 +132,7 @@ describe('Log', () => {
     });
   });
 
-  it('slices by count and by bytes, and returns at least one entry if any exists', () => {
+  it('slices by count and by bytes, and returns at least one entry if any exists', async () => {
     const lengths = fc.array(fc.integer({ min: 0, max: 9 }), { maxLength: 600, size: 'max' });
     const bounds = fc.tuple(fc.nat(600), fc.integer({ min: 1, max: 300 }), fc.nat(40));
     const check = (sizes: number[], [skipped, countMax, bytes]: [number, number, number]) => {
@@ -148,7 +148,7 @@ describe('Log', () => {
       expect(log.slice(8 + skipped, countMax, bytes)).toEqual(expected);
       expect(log.slice(8 + skipped, countMax)).toEqual(model.slice(skipped, skipped + countMax));
     };
-    fc.assert(fc.property(lengths, bounds, check), { seed: 1, numRuns: 100 });
+    await fc.assert(fc.property(lengths, bounds, check), { seed: 1, numRuns: 100 });
   });
 
   it('isolates appends between versions that share chunks', () => {

@@ -20,7 +20,7 @@ const events: fc.Arbitrary<EventFrom<typeof changeMachine>[]> = fc.array(
 );
 
 /** Runs random event sequences, and passes each transition to `check`. */
-function runRandomChanges(check: (before: string, after: string) => void): void {
+async function runRandomChanges(check: (before: string, after: string) => void) {
   const run = (sequence: EventFrom<typeof changeMachine>[]) => {
     const initialMembers = members(['S1', 'S2', 'S3']);
     const actor = createActor(changeMachine, { input: { members: initialMembers } }).start();
@@ -38,24 +38,28 @@ function runRandomChanges(check: (before: string, after: string) => void): void 
       check(before.value, value);
     }
   };
-  fc.assert(fc.property(events, run), { seed: 1, numRuns: 300, endOnFailure: true });
+  await fc.assert(fc.property(events, run), { seed: 1, numRuns: 300, endOnFailure: true });
 }
 
 describe('a membership change', () => {
-  it('keeps chart and configuration in the same state, with overlapping quorums', slow, () => {
-    const seen = new Set<string>();
-    runRandomChanges((before, after) => seen.add(`${before} ${after}`));
-    expect([...seen].sort()).toEqual([
-      'joint joint',
-      'joint settled',
-      'learning joint',
-      'learning learning',
-      'learning settled',
-      'settled joint',
-      'settled learning',
-      'settled settled',
-    ]);
-  });
+  it(
+    'keeps chart and configuration in the same state, with overlapping quorums',
+    slow,
+    async () => {
+      const seen = new Set<string>();
+      await runRandomChanges((before, after) => seen.add(`${before} ${after}`));
+      expect([...seen].sort()).toEqual([
+        'joint joint',
+        'joint settled',
+        'learning joint',
+        'learning learning',
+        'learning settled',
+        'settled joint',
+        'settled learning',
+        'settled settled',
+      ]);
+    },
+  );
 
   it('ends with the target voters, and retires the removed ids', () => {
     const actor = createActor(changeMachine, { input: { members: members(['S1', 'S2']) } }).start();

@@ -18,8 +18,7 @@ export type FailureType = 'notDone' | 'unknown';
  * An {@link OutcomeType} with the fields of `Result` if it is `done`, or else those of `Failure`.
  */
 export type RequestOutcome<Result, Failure = { readonly reason: string }> =
-  | ({ readonly type: 'done' } & Result)
-  | ({ readonly type: FailureType } & Failure);
+  ({ readonly type: 'done' } & Result) | ({ readonly type: FailureType } & Failure);
 
 /**
  * The response to a request that cannot finish in time. No server retries it, since that would add

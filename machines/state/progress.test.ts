@@ -64,7 +64,7 @@ function applyEvent(progress: Progress, event: ProgressEvent): Progress {
 }
 
 /** Runs random events through both chart and functions. Returns the transitions seen. */
-function compareWithChart(machine: typeof progressMachine): readonly string[] {
+async function compareWithChart(machine: typeof progressMachine): Promise<readonly string[]> {
   const seen = new Set<string>();
   const check = (sequence: ProgressEvent[]) => {
     const actor = createActor(machine, { input: { nextIndex: 5 } }).start();
@@ -80,13 +80,13 @@ function compareWithChart(machine: typeof progressMachine): readonly string[] {
       seen.add(`${before} ${event.type} ${value}`);
     }
   };
-  fc.assert(fc.property(events, check), { seed: 1, numRuns: 300, endOnFailure: true });
+  await fc.assert(fc.property(events, check), { seed: 1, numRuns: 300, endOnFailure: true });
   return [...seen].sort();
 }
 
 describe('progress', () => {
-  it('behaves the same as a chart and as functions', slow, () => {
-    expect(compareWithChart(progressMachine)).toEqual([
+  it('behaves the same as a chart and as functions', slow, async () => {
+    expect(await compareWithChart(progressMachine)).toEqual([
       'probing accepted replicating',
       'probing compacted snapshotting',
       'probing refused probing',
@@ -104,39 +104,43 @@ describe('progress', () => {
     ]);
   });
 
-  it('has no redundant part in its chart', () => {
+  it('has no redundant part in its chart', async () => {
     const { config, implementations } = progressMachine;
     const mutants = [...withoutOnePart(config as unknown as StateConfig)];
-    const survivors = mutants.filter(({ rest }) => {
-      const chart = createMachine(rest as object, implementations as object);
-      try {
-        return compareWithChart(chart as unknown as typeof progressMachine).length > 0;
-      } catch {
-        return false;
-      }
-    });
+    const survivors: typeof mutants = [];
+    for (const mutant of mutants) {
+      const chart = createMachine(mutant.rest as object, implementations as object);
+      const seen = await compareWithChart(chart as unknown as typeof progressMachine).catch(
+        () => [],
+      );
+      if (seen.length > 0) survivors.push(mutant);
+    }
     expect(mutants.length).toBeGreaterThan(20);
     expect(survivors.map(({ lacks }) => lacks)).toEqual([]);
   });
 
-  it('keeps matchIndex monotonic and below nextIndex, and counts the bytes in flight', slow, () => {
-    const check = (sequence: ProgressEvent[]) => {
-      let progress = initialProgress(5, 0);
-      for (const event of sequence) {
-        if (isImpossible(progress, event)) continue;
-        const { matchIndex, nextIndex } = progress;
-        // Sent entries start at `nextIndex`.
-        if (event.type === 'sent') event.lastIndex += nextIndex;
-        progress = applyEvent(progress, event);
-        expect(progress.matchIndex).toBeGreaterThanOrEqual(matchIndex);
-        expect(progress.nextIndex).toBeGreaterThan(progress.matchIndex);
-        const bytes = progress.inFlight.reduce((sum, message) => sum + message.bytes, 0);
-        expect(progress.bytesInFlight).toBe(bytes);
-        expect(progress.installing !== undefined).toBe(progress.state === 'snapshotting');
-      }
-    };
-    fc.assert(fc.property(events, check), { seed: 1, numRuns: 300 });
-  });
+  it(
+    'keeps matchIndex monotonic and below nextIndex, and counts the bytes in flight',
+    slow,
+    async () => {
+      const check = (sequence: ProgressEvent[]) => {
+        let progress = initialProgress(5, 0);
+        for (const event of sequence) {
+          if (isImpossible(progress, event)) continue;
+          const { matchIndex, nextIndex } = progress;
+          // Sent entries start at `nextIndex`.
+          if (event.type === 'sent') event.lastIndex += nextIndex;
+          progress = applyEvent(progress, event);
+          expect(progress.matchIndex).toBeGreaterThanOrEqual(matchIndex);
+          expect(progress.nextIndex).toBeGreaterThan(progress.matchIndex);
+          const bytes = progress.inFlight.reduce((sum, message) => sum + message.bytes, 0);
+          expect(progress.bytesInFlight).toBe(bytes);
+          expect(progress.installing !== undefined).toBe(progress.state === 'snapshotting');
+        }
+      };
+      await fc.assert(fc.property(events, check), { seed: 1, numRuns: 300 });
+    },
+  );
 
   it('allows only one probe in flight', () => {
     const probed = afterEntriesSent(initialProgress(5, 0), 5, 10, 0);

@@ -20,34 +20,34 @@ const subsetsOf = (set: readonly ServerId[]) =>
 const options = { seed: 1, numRuns: 300 };
 
 describe('quorums', () => {
-  it('are a majority of every half', () => {
+  it('are a majority of every half', async () => {
     const check = (voters: ServerId[][], agreeing: ServerId[]) => {
       const agrees = (id: ServerId) => agreeing.includes(id);
       expect(isQuorum(voters, agrees)).toBe(isMajorityOfEach(voters, agreeing));
     };
-    fc.assert(fc.property(halves, serverSubsets, check), options);
+    await fc.assert(fc.property(halves, serverSubsets, check), options);
   });
 
-  it('always intersect', () => {
+  it('always intersect', async () => {
     const check = (voters: ServerId[][]) => {
       const quorums = subsetsOf(ids).filter((set) => isQuorum(voters, (id) => set.includes(id)));
       for (const first of quorums) {
         for (const second of quorums) expect(first.some((id) => second.includes(id))).toBe(true);
       }
     };
-    fc.assert(fc.property(halves, check), { seed: 1, numRuns: 5 });
+    await fc.assert(fc.property(halves, check), { seed: 1, numRuns: 5 });
   });
 
-  it('are lost when no subset of the non-rejecting servers is a majority', () => {
+  it('are lost when no subset of the non-rejecting servers is a majority', async () => {
     const check = (voters: ServerId[][], rejecting: ServerId[]) => {
       const remaining = ids.filter((id) => !rejecting.includes(id));
       const canWin = subsetsOf(remaining).some((set) => isMajorityOfEach(voters, set));
       expect(isLost(voters, (id) => rejecting.includes(id))).toBe(!canWin);
     };
-    fc.assert(fc.property(halves, serverSubsets, check), options);
+    await fc.assert(fc.property(halves, serverSubsets, check), options);
   });
 
-  it('yield the largest value that a majority of every half has reached', () => {
+  it('yield the largest value that a majority of every half has reached', async () => {
     const values = fc.array(fc.nat(5), { minLength: ids.length, maxLength: ids.length });
     const check = (voters: ServerId[][], reached: number[]) => {
       const valueOf = (id: ServerId) => reached[ids.indexOf(id as (typeof ids)[number])]!;
@@ -59,7 +59,7 @@ describe('quorums', () => {
       );
       expect(quorumValue(voters, valueOf)).toBe(candidates[0] ?? 0);
     };
-    fc.assert(fc.property(halves, values, check), options);
+    await fc.assert(fc.property(halves, values, check), options);
   });
 
   it('do not exist for an empty voter set', () => {

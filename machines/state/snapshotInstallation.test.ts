@@ -68,7 +68,7 @@ function applyEvent(before: Installation | undefined, event: InstallationEvent) 
 }
 
 /** Runs random events through both chart and functions. Returns the transitions seen. */
-function compareWithChart(machine: typeof installationMachine): readonly string[] {
+async function compareWithChart(machine: typeof installationMachine): Promise<readonly string[]> {
   const seen = new Set<string>();
   const check = (sequence: InstallationEvent[]) => {
     const actor = createActor(machine).start();
@@ -83,13 +83,13 @@ function compareWithChart(machine: typeof installationMachine): readonly string[
       seen.add(`${before} ${event.type} ${value}`);
     }
   };
-  fc.assert(fc.property(events, check), { seed: 1, numRuns: 300, endOnFailure: true });
+  await fc.assert(fc.property(events, check), { seed: 1, numRuns: 300, endOnFailure: true });
   return [...seen].sort();
 }
 
 describe('installation', () => {
-  it('behaves the same as a chart and as functions', slow, () => {
-    expect(compareWithChart(installationMachine)).toEqual([
+  it('behaves the same as a chart and as functions', slow, async () => {
+    expect(await compareWithChart(installationMachine)).toEqual([
       'completing chunk completing',
       'completing chunk storing',
       'completing chunkStored completing',
@@ -116,17 +116,17 @@ describe('installation', () => {
     ]);
   });
 
-  it('has no redundant part in its chart', slow, () => {
+  it('has no redundant part in its chart', slow, async () => {
     const { config, implementations } = installationMachine;
     const mutants = [...withoutOnePart(config as unknown as StateConfig)];
-    const survivors = mutants.filter(({ rest }) => {
-      const chart = createMachine(rest as object, implementations as object);
-      try {
-        return compareWithChart(chart as unknown as typeof installationMachine).length > 0;
-      } catch {
-        return false;
-      }
-    });
+    const survivors: typeof mutants = [];
+    for (const mutant of mutants) {
+      const chart = createMachine(mutant.rest as object, implementations as object);
+      const seen = await compareWithChart(chart as unknown as typeof installationMachine).catch(
+        () => [],
+      );
+      if (seen.length > 0) survivors.push(mutant);
+    }
     expect(mutants.length).toBeGreaterThan(30);
     // Removing the target of a self-transition without entry or exit actions changes nothing.
     const loops = [
@@ -136,7 +136,7 @@ describe('installation', () => {
     expect(survivors.map(({ lacks }) => lacks)).toEqual(loops);
   });
 
-  it('never accepts a chunk that leaves a gap or belongs to an older snapshot', () => {
+  it('never accepts a chunk that leaves a gap or belongs to an older snapshot', async () => {
     const check = (sequence: InstallationEvent[]) => {
       let installation: Installation | undefined;
       for (const event of sequence) {
@@ -150,7 +150,7 @@ describe('installation', () => {
         expect(installation!.base.index).toBeGreaterThanOrEqual(before.base.index);
       }
     };
-    fc.assert(fc.property(events, check), { seed: 1, numRuns: 300 });
+    await fc.assert(fc.property(events, check), { seed: 1, numRuns: 300 });
   });
 
   it('records the leader, snapshot and end offset of an accepted chunk', () => {

@@ -7,8 +7,7 @@ export const replyType = 'xstate.replicated.reply';
 export const messageType = 'xstate.replicated.message';
 
 export type ChildKey<Input> =
-  | string
-  | ((args: { readonly input: Input; readonly parentKey: string }) => string);
+  string | ((args: { readonly input: Input; readonly parentKey: string }) => string);
 
 /** The arguments of `instance` or `ask`. */
 export interface LinkDefinition {

@@ -21,7 +21,7 @@ import {
   stopChild,
 } from 'xstate';
 import * as internals from './xstateInternals.js';
-import { canSetActorFields, changedXstateInternal, keepsBehaviour } from './xstateSelfTest.js';
+import { changedXstateInternal, keepsBehaviour } from './xstateSelfTest.js';
 
 const work = fromPromise(async () => 1);
 
@@ -224,7 +224,7 @@ it('tells the guard operators, and the arguments of built-ins, without their nam
 });
 
 it('the self-test accepts this XState, and rejects a fast path that behaves differently', () => {
-  expect([changedXstateInternal(), canSetActorFields()]).toEqual([undefined, true]);
+  expect(changedXstateInternal()).toBeUndefined();
   const edits = [
     {},
     { output: 1 },
@@ -236,11 +236,12 @@ it('the self-test accepts this XState, and rejects a fast path that behaves diff
   ).toEqual([true, false, false, false]);
 });
 
-it.each([false, true])('a hosted actor has its options (fast path: %s)', (setsFields) => {
-  const system = new internals.HostedSystem(
-    { nextSessionId: () => 'x', onCreated() {}, onMicrostep() {} } as never,
-    setsFields,
-  );
+it('a hosted actor has its options', () => {
+  const system = new internals.HostedSystem({
+    nextSessionId: () => 'x',
+    onCreated() {},
+    onMicrostep() {},
+  } as never);
   const machine = createMachine({ context: ({ input }) => ({ input }) });
   const parent = system.createRoot(machine, 'root', 7);
   const child = system.createActor(machine, { id: 'c', src: 'job', parent, syncSnapshot: true });
@@ -293,13 +294,12 @@ it('an assignment that runs outside a microstep keeps the child that it spawns',
   expect(Object.keys(children)).toEqual(['c']);
 });
 
-it.each([false, true])('a new hosted actor has no snapshot yet (fast path: %s)', (setsFields) => {
+it('a new hosted actor has no snapshot yet', () => {
   const snapshots: unknown[] = [];
   const onCreated = (actor: object) => snapshots.push(Reflect.get(actor, '_snapshot'));
   const host = { nextSessionId: () => 'x', onCreated };
-  const actor = new internals.HostedSystem(host as never, setsFields).createRoot(work, 'root', 7);
-  // Only XState's own path adds default options.
-  expect([snapshots, 'clock' in Object(actor).options]).toEqual([[undefined], !setsFields]);
+  new internals.HostedSystem(host as never).createRoot(work, 'root', 7);
+  expect(snapshots).toEqual([undefined]);
 });
 
 it('the self-test rejects a fast path that differs only in its snapshots', () => {

@@ -504,41 +504,18 @@ let defaultLogger: unknown;
 export class HostedSystem {
   readonly host: SystemHost;
   readonly #bySystemId = new Map<string, AnyActorRef>();
-  readonly #setsFields: boolean;
 
-  /** `setsFields` selects the fast path of `createActor`; see `canSetActorFields`. */
-  constructor(host: SystemHost, setsFields = false) {
+  constructor(host: SystemHost) {
     this.host = host;
-    this.#setsFields = setsFields;
   }
 
   createRoot(logic: AnyActorLogic, id: string, input: unknown): AnyActorRef {
     return this.createActor(logic, { id, src: logic, parent: undefined, input });
   }
 
-  /**
-   * Like XState's `createActor`, which on Node 20 is several times slower if it gets options: V8
-   * builds a hidden class for each option of each call. So the fast path sets the fields itself.
-   */
   createActor(logic: AnyActorLogic, options: HostedActorOptions): AnyActorRef {
     // An actor takes its system from its parent, so a root has this object as its first parent.
-    if (!this.#setsFields)
-      return createActor(logic, { ...options, parent: options.parent ?? this } as never);
-    const reference = createActor(blankLogic);
-    const actor = internalsOf(reference);
-    const scope = actor._actorScope;
-    actor.system = scope.system = this;
-    actor.sessionId = scope.sessionId = this._bookId();
-    actor.id = scope.id = options.id;
-    actor.logic = logic;
-    actor.options = options;
-    actor.src = options.src;
-    actor._parent = options.parent;
-    actor._syncSnapshot = options.syncSnapshot;
-    actor._snapshot = undefined;
-    this.host.onCreated(reference);
-    actor._initState();
-    return reference;
+    return createActor(logic, { ...options, parent: options.parent ?? this } as never);
   }
 
   get(systemId: string): AnyActorRef | undefined {
@@ -623,11 +600,6 @@ export class HostedSystem {
 }
 
 interface ActorInternals {
-  id: string;
-  sessionId: string;
-  system: unknown;
-  options: object;
-  src: unknown;
   logic: AnyActorLogic;
   _snapshot: unknown;
   _parent: AnyActorRef | undefined;
@@ -635,14 +607,10 @@ interface ActorInternals {
   _syncSnapshot: boolean | undefined;
   readonly systemId: string | undefined;
   readonly _actorScope: {
-    id: string;
-    sessionId: string;
-    system: unknown;
     actionExecutor: (action: BoundAction) => void;
     emit: (event: EventObject) => void;
   };
   _send(event: EventObject): void;
-  _initState(): void;
 }
 
 function internalsOf(actor: AnyActorRef): ActorInternals {

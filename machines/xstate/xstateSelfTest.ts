@@ -44,27 +44,16 @@ type Optimize = (machine: AnyStateMachine) => AnyActorLogic;
 
 /** Whether a machine behaves the same with and without `optimize`, which may copy snapshots. */
 export function keepsBehaviour(optimize: Optimize): boolean {
-  return (
-    hasKnownFields(createMachine({}).resolveState({ value: {} } as never)) &&
-    hasPlainTrace(optimize, false)
-  );
-}
-
-/** Whether a `HostedSystem` may create actors by setting their fields. */
-export function canSetActorFields(): boolean {
-  return hasPlainTrace((machine) => machine, true);
-}
-
-function hasPlainTrace(optimize: Optimize, setsFields: boolean): boolean {
+  if (!hasKnownFields(createMachine({}).resolveState({ value: {} } as never))) return false;
   try {
-    return traceOf(optimize, setsFields) === traceOf((machine) => machine, false);
+    return traceOf(optimize) === traceOf((machine) => machine);
   } catch {
     return false;
   }
 }
 
 /** Runs a machine from its start to its end, and returns what its code and its host have seen. */
-function traceOf(optimize: Optimize, setsFields: boolean): string {
+function traceOf(optimize: Optimize): string {
   const trace: unknown[] = [];
   const note = (item: unknown): number => trace.push(item);
   const see = (args: any): number =>
@@ -84,18 +73,15 @@ function traceOf(optimize: Optimize, setsFields: boolean): string {
   };
   const job = { ...blankLogic, start: () => note('started') };
   const machine = createMachine(config as never, { actors: { job } } as never);
-  const system = new HostedSystem(
-    {
-      nextSessionId: () => 'session',
-      onCreated: (actor) => hostedActor.intercept(actor, (action) => action, note),
-      onMicrostep() {},
-      relay: (target, event) => hostedActor.enqueue(target, event),
-      schedule: ({ id, delay, event }) => note([id, delay, event]),
-      cancel: (_, id) => note(id),
-      cancelAll: () => note('stopped'),
-    },
-    setsFields,
-  );
+  const system = new HostedSystem({
+    nextSessionId: () => 'session',
+    onCreated: (actor) => hostedActor.intercept(actor, (action) => action, note),
+    onMicrostep() {},
+    relay: (target, event) => hostedActor.enqueue(target, event),
+    schedule: ({ id, delay, event }) => note([id, delay, event]),
+    cancel: (_, id) => note(id),
+    cancelAll: () => note('stopped'),
+  });
   const actor = system.createRoot(optimize(machine), selfTestActorId, 'input');
   actor.subscribe({ next: note, error: note });
   actor.start();

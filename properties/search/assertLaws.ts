@@ -28,7 +28,6 @@
  * within a bounded time after the faults. Shrinking has a budget of runs, so its result may not be
  * minimal. The network and the disks are simulated: TCP and file system code are not exercised.
  */
-import * as fc from 'fast-check';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import { pickOptions } from '../../machines/basics/knownOptions.js';
 import type { server } from '../../machines/server.js';
@@ -53,6 +52,7 @@ import {
   knownCampaignOptions,
 } from './campaign.js';
 import { assertTestOptions, type DoubtOptions, Doubts, type OptionNames } from './doubts.js';
+import { sample } from './fastCheckRuns.js';
 import { writeReport } from './nodeFailureReport.js';
 import { type PlayOptions, play, playOn, runningSum, withTransitionCounter } from './play.js';
 import { recordCase } from './recordCase.js';
@@ -157,7 +157,7 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
     );
   if (
     options.command !== undefined &&
-    fc.sample(options.command, { seed: 1, numRuns: 20 }).every((item) => item === undefined)
+    sample(options.command, { seed: 1, numRuns: 20 }).every((item) => item === undefined)
   )
     doubts.add(
       'unchecked',

@@ -12,6 +12,7 @@ import type { Schedule } from '../../sim/schedule.js';
 import { missedSituations } from '../laws/requiredSituations.js';
 import { mergeCoverage, type Transitions } from '../laws/transitionCounter.js';
 import type { ArbitraryLike } from './arbitraryLike.js';
+import { sample } from './fastCheckRuns.js';
 import { minimize } from './minimize.js';
 
 export type { Case } from '../../sim/format/scheduleFormat.js';
@@ -158,7 +159,7 @@ export function drawn<C>(
   // fast-check biases its first values toward small and extreme ones. Keep that bias in only a
   // third of the runs.
   const arbitrary = runNumber % 3 === 0 ? schedules : fc.noBias(schedules);
-  const [schedule] = fc.sample(arbitrary, { seed: runSeed, numRuns: 1 });
+  const [schedule] = sample(arbitrary, { seed: runSeed, numRuns: 1 });
   return { schedule: schedule!, seed: runSeed >>> 1 };
 }
 

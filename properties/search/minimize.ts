@@ -150,7 +150,7 @@ export function removeElements<T>(
     size >= 1;
     size = size === 1 ? 0 : Math.ceil(size / 2)
   ) {
-    for (let from = 0; from < list().length; ) {
+    for (let from = 0; from < list().length;) {
       if (!tryCandidate(list().toSpliced(from, size))) from += size;
     }
   }
@@ -203,7 +203,7 @@ function shortenFaults(
   tryCandidate: (windows: readonly FaultWindow[]) => boolean,
 ): void {
   for (let index = 0; index < windows().length; index++) {
-    for (let isShorter = true; isShorter; ) {
+    for (let isShorter = true; isShorter;) {
       const window = windows()[index];
       if (window === undefined || window.dur <= 1) break;
       isShorter = tryCandidate(

@@ -5,6 +5,7 @@ import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { requiredSituations } from '../laws/requiredSituations.js';
 import { assertLaws, type Case, play } from './assertLaws.js';
 import { drawn } from './campaign.js';
+import { sample } from './fastCheckRuns.js';
 import { faultKinds, schedules } from './schedules.js';
 
 const counterexamples = new URL('../evidence/counterexamples/', import.meta.url);
@@ -35,7 +36,7 @@ describe('the Raft invariants', () => {
   it('are exercised by every kind of fault: each has an effect on its own', () => {
     for (const kind of faultKinds) {
       const singleKind = schedules({ faults: [kind], servers: [5], forMs: 1_500, windowsMax: 12 });
-      const cases = fc.sample(fc.record({ schedule: singleKind, seed: fc.nat(2 ** 30) }), {
+      const cases = sample(fc.record({ schedule: singleKind, seed: fc.nat(2 ** 30) }), {
         seed: 1,
         numRuns: 30,
       });
@@ -52,7 +53,7 @@ describe('the Raft invariants', () => {
   it('hold with thrifty leaders, whose runs differ', () => {
     const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
     let differingCount = 0;
-    for (const { schedule, seed } of fc.sample(arbitraryCase, { seed: 3, numRuns: 30 })) {
+    for (const { schedule, seed } of sample(arbitraryCase, { seed: 3, numRuns: 30 })) {
       const settings = { ...schedule.settings, thrifty: true };
       const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
       expect(violations, `seed ${seed}`).toEqual([]);

@@ -1,13 +1,13 @@
 /** Tests of the schedule generator's options. */
-import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FaultKind } from '../../sim/faults/fault.js';
+import { sample } from './fastCheckRuns.js';
 import { schedules } from './schedules.js';
 
 describe('the schedule generator', () => {
   it('accepts a single cluster size as a number', () => {
     const sampleSchedules = (servers: number | readonly number[]) =>
-      fc.sample(schedules({ servers }), { seed: 1, numRuns: 5 });
+      sample(schedules({ servers }), { seed: 1, numRuns: 5 });
     expect(sampleSchedules(4).map(({ servers }) => servers)).toEqual([4, 4, 4, 4, 4]);
     expect(sampleSchedules(4)).toEqual(sampleSchedules([4]));
   });

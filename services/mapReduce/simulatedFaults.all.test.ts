@@ -25,7 +25,7 @@ describe('a job', () => {
 
   it('finishes with the output of the sequential program, under any faults', async () => {
     await fc.assert(
-      fc.asyncProperty(jobSchedules, async (jobSchedule) => {
+      fc.property(jobSchedules, async (jobSchedule) => {
         const end = await simulateJob(jobSchedule);
         expect(checkJob(end)).toBeUndefined();
         const { context, done } = end;
@@ -43,7 +43,7 @@ describe('a job', () => {
 
   it('skips exactly the bad records, or fails if skipping is off', async () => {
     await fc.assert(
-      fc.asyncProperty(withBadRecords, async (jobSchedule) => {
+      fc.property(withBadRecords, async (jobSchedule) => {
         const end = await simulateJob(jobSchedule, { untilMs: 120_000 });
         expect(checkJob(end, jobSchedule)).toBeUndefined();
         seen.leftOut += end.context.skipped.length;

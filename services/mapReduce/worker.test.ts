@@ -27,7 +27,9 @@ it('goes on after its report was superseded', async () => {
   const { value, context } = (await workOnce({
     job,
     worker: 'w',
-    perform: async ({ token }) => void (await job.execute({ type: 'report', token })),
+    perform: async ({ token }) => {
+      await job.execute({ type: 'report', token });
+    },
   }))!;
   expect([value, context.doneCount]).toEqual(['mapping', 1]);
 });

@@ -410,7 +410,15 @@ describe('a server', () => {
 
   it('runs no action after it has stepped down', () => {
     let count = 0;
-    const machine = createMachine({ on: { add: { actions: () => void count++ } } });
+    const machine = createMachine({
+      on: {
+        add: {
+          actions: () => {
+            count++;
+          },
+        },
+      },
+    });
     const log = new Log(machine, { effects: 'leader' }).adoptNewestSemantics().becomeLeader();
     for (let n = 0; n < 2; n++) {
       log.send(add);

@@ -31,7 +31,9 @@ async function twoOfThree() {
       return createServer({ ...member, stateMachine, transport });
     });
     const stop = () => Promise.all(servers.map((server) => server.stop()));
-    onTestFinished(async () => void (await stop()));
+    onTestFinished(async () => {
+      await stop();
+    });
     await Promise.all(servers.map((server) => server.start()));
     await machines.actor(servers[1] as any, 'machine', 'k').execute({ type: 'go' });
     const logged = Math.max(...states.map((it) => it.stateReports!.loggedFeatureLevel!(0)));

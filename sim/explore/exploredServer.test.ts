@@ -54,7 +54,7 @@ describe('an explored server', () => {
   it(
     'sends the same messages at the same steps as a server behind the durability gate',
     slow,
-    () => {
+    async () => {
       const heldTypes = new Set<string>();
       const check = (history: readonly EventBuilder[]) => {
         const { steps, ...first } = startServer('slow');
@@ -80,13 +80,13 @@ describe('an explored server', () => {
           for (const { message } of server.heldSends) heldTypes.add(message.type);
         }
       };
-      fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 60 });
+      await fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 60 });
       const gatedTypes = ['RequestVoteRequest', 'RequestVoteResponse', 'AppendEntriesResponse'];
       expect([...heldTypes]).toEqual(expect.arrayContaining(gatedTypes));
     },
   );
 
-  it('has its state on disk once no write is pending', slow, () => {
+  it('has its state on disk once no write is pending', slow, async () => {
     const check = (history: readonly EventBuilder[]) => {
       const { steps, ...first } = startServer('slow');
       let { server } = first;
@@ -103,7 +103,7 @@ describe('an explored server', () => {
       expect(durableTerms).toEqual(termsOf(context.log));
       expect(server.heldSends).toEqual([]);
     };
-    fc.assert(fc.property(eventHistories, check), { seed: 2, numRuns: 60 });
+    await fc.assert(fc.property(eventHistories, check), { seed: 2, numRuns: 60 });
   });
 
   it('does not mutate the previous state', () => {

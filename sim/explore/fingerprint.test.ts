@@ -48,8 +48,8 @@ function canonical(facts: readonly Fact[]): string {
 }
 
 describe('a fingerprint', () => {
-  it('is the same under every permutation of the servers', () => {
-    fc.assert(
+  it('is the same under every permutation of the servers', async () => {
+    await fc.assert(
       fc.property(factLists, fc.constantFrom(...permutationsOf(ids)), (facts, order) => {
         expect(fingerprintOf(renamed(facts, order))).toBe(fingerprintOf(facts));
       }),
@@ -57,9 +57,9 @@ describe('a fingerprint', () => {
     );
   });
 
-  it('differs for states that are not permutations of each other', slow, () => {
+  it('differs for states that are not permutations of each other', slow, async () => {
     const seen = new Map<string, string>();
-    fc.assert(
+    await fc.assert(
       fc.property(factLists, (facts) => {
         const fingerprint = fingerprintOf(facts);
         const expected = seen.get(fingerprint) ?? canonical(facts);

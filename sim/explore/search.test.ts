@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { noState, StateTable } from './search.js';
 
 describe('the table of visited states', () => {
-  it('adds each fingerprint once, even if halves collide', () => {
+  it('adds each fingerprint once, even if halves collide', async () => {
     const half = fc.integer({ min: -2, max: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(half, half)), (fingerprints) => {
         const table = new StateTable();
         const model = new Set<string>();

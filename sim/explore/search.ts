@@ -119,7 +119,7 @@ class Frontier {
 
   *entries(): Generator<{ readonly stateId: number; readonly state: ClusterState }> {
     const words = this.#words;
-    for (let offset = 0; offset < this.#end; ) {
+    for (let offset = 0; offset < this.#end;) {
       const stateId = words[offset]!;
       const history = words[offset + 1]!;
       const serversStart = offset + 3;

@@ -15,13 +15,7 @@ export type { Deed } from './trigger.js';
  * - by a trigger: the next server that fires it, at that moment.
  */
 export type Target =
-  | number
-  | 'leader'
-  | 'follower'
-  | 'candidate'
-  | 'upToDate'
-  | 'onlyUpToDate'
-  | Deed;
+  number | 'leader' | 'follower' | 'candidate' | 'upToDate' | 'onlyUpToDate' | Deed;
 
 /**
  * A fault to inject. It lasts for the duration given in its {@link FaultWindow}, and then heals.

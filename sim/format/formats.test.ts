@@ -12,14 +12,14 @@ import { validate } from './schema.js';
 import { traceText } from './traceFormat.js';
 
 describe('a schedule in a file', () => {
-  it('round-trips for any schedule', slow, () => {
+  it('round-trips for any schedule', slow, async () => {
     const property = fc.property(schedules(), fc.nat(), (schedule, seed) => {
       const parsed = parseSchedule(scheduleText({ schedule, seed }), 'f');
       const expected = JSON.parse(JSON.stringify({ schedule, seed })) as typeof parsed;
       const { settings = {}, slowDisksMs = [], ...rest } = parsed.schedule;
       expect({ schedule: { ...rest, settings, slowDisksMs }, seed: parsed.seed }).toEqual(expected);
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
   it('may omit everything that has a default', () => {

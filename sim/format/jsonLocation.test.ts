@@ -39,7 +39,7 @@ describe('a syntax error', () => {
     expect(findSyntaxError('['.repeat(50_000)).message).toContain('nested too deeply');
   });
 
-  it('is found in every text that JSON.parse rejects', slow, () => {
+  it('is found in every text that JSON.parse rejects', slow, async () => {
     const tokens = fc.constantFrom(
       ...'{}[],:"\\01.eE+-tfn \n\t\v'.split(''),
       'true',
@@ -54,6 +54,6 @@ describe('a syntax error', () => {
         expect(findSyntaxError(text).message).toContain(', found ');
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 3_000 });
+    await fc.assert(property, { seed: 1, numRuns: 3_000 });
   });
 });

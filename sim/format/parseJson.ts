@@ -72,7 +72,7 @@ export function parseJsonLines(
 ): unknown[] {
   const lines = text.trimEnd();
   const values: unknown[] = [];
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const newline = lines.indexOf('\n', start);
     const end = newline < 0 ? lines.length : newline;
     const lineNumber = values.length + 1;

@@ -83,7 +83,7 @@ describe('a value', () => {
   }
 
   it('is reported even if it is nested too deeply to print', () => {
-    const deep: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
+    const deep: unknown = JSON.parse(`${'{"1":'.repeat(100_000)}0${'}'.repeat(100_000)}`);
     expect(errorFor({ ...valid, name: deep })).toBe(
       'name is a deeply nested value, and has to be a string',
     );

@@ -103,13 +103,13 @@ function histories<I, O>(
 }
 
 /** Checks the verdicts against brute force, and that both verdicts occur often. */
-function expectAgreement<S, I, O>(
+async function expectAgreement<S, I, O>(
   name: string,
   model: Model<S, I, O>,
   input: fc.Arbitrary<I>,
   output: fc.Arbitrary<O>,
   numRuns = 1000,
-): void {
+) {
   const counts = { linearizable: 0, violated: 0, undecided: 0 };
   const property = fc.property(histories(input, output), (history) => {
     const result = checkLinearizable(history, model);
@@ -120,7 +120,7 @@ function expectAgreement<S, I, O>(
     const isStuck = result.verdict === 'violated' && result.stuckAt.length > 0;
     return isStuck && isValidOrder(result.longest, history, model);
   });
-  fc.assert(property, { seed: 1, numRuns });
+  await fc.assert(property, { seed: 1, numRuns });
   expect(Math.min(counts.linearizable, counts.violated), name).toBeGreaterThan(numRuns / 10);
 }
 
@@ -140,42 +140,42 @@ const kvInput: fc.Arbitrary<KvInput> = fc.oneof(
 const kvOutput: fc.Arbitrary<KvValue> = fc.constantFrom('a', 'b', 'ab', 'ba', 'aa', null);
 
 describe('the checker agrees with brute force', () => {
-  it('on registers', slow, () => {
+  it('on registers', slow, async () => {
     const output = fc.oneof(registerOutput, fc.constant(undefined));
     const singleKeyInput = registerInput.map((input) => ({ ...input, key: 'x' }));
-    expectAgreement('one', register, singleKeyInput, output as fc.Arbitrary<RegisterOutput>);
-    expectAgreement('many', register, registerInput, output as fc.Arbitrary<RegisterOutput>);
+    await expectAgreement('one', register, singleKeyInput, output as fc.Arbitrary<RegisterOutput>);
+    await expectAgreement('many', register, registerInput, output as fc.Arbitrary<RegisterOutput>);
   });
 
-  it('on a key-value store', slow, () => {
-    expectAgreement(
+  it('on a key-value store', slow, async () => {
+    await expectAgreement(
       'one',
       kv,
       kvInput.map((input) => ({ ...input, key: 'x' })),
       kvOutput,
     );
-    expectAgreement('many', kv, kvInput, kvOutput);
+    await expectAgreement('many', kv, kvInput, kvOutput);
   });
 
-  it('on a running sum that can also decrease', slow, () => {
+  it('on a running sum that can also decrease', slow, async () => {
     const input = fc.option(fc.integer({ min: -2, max: 3 }), { nil: undefined });
-    expectAgreement('sum', runningSum, input, fc.integer({ min: -1, max: 4 }));
+    await expectAgreement('sum', runningSum, input, fc.integer({ min: -1, max: 4 }));
   });
 
-  it('on an unpartitioned object whose states are records', slow, () => {
+  it('on an unpartitioned object whose states are records', slow, async () => {
     const input = fc.oneof(
       fc.record({ type: fc.constant('set' as const), key, value }),
       fc.record({ type: fc.constant('swap' as const) }),
       fc.record({ type: fc.constant('both' as const) }),
     );
     const output = fc.constantFrom('ab', 'ba', 'aa', '-a', '-b', 'b-', '--');
-    expectAgreement('by their content', pair, input, output);
+    await expectAgreement('by their content', pair, input, output);
     const plain: typeof pair = {
       initial: pair.initial,
       step: (state, input, output) => pair.step(state, input, output),
     };
-    expectAgreement('each by itself', plain, input, output, 500);
-    expectAgreement('in parts where it can', { ...pair, key: pairKey }, input, output, 500);
+    await expectAgreement('each by itself', plain, input, output, 500);
+    await expectAgreement('in parts where it can', { ...pair, key: pairKey }, input, output, 500);
   });
 
   it('on correct and defective stores with lost responses', slow, () => {

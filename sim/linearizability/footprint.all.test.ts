@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { checkLinearizable } from './checkLinearizable.js';
 import type { Model } from './model.js';
 import type { Operation } from './operation.js';
@@ -34,13 +35,14 @@ describe('a model with footprints and read-only operations', () => {
         const output = input.reduce((sum, bit) => sum | (seen & (1 << bit)), 0);
         return { client: 0, input, called, returned: called + ms, output, outcome };
       });
-    const verdicts = fc
-      .sample(fc.array(operation, { minLength: 3, maxLength: 7 }), { seed: 1, numRuns: 1_000 })
-      .map((history) => {
-        const { verdict } = checkLinearizable(history, plain);
-        expect(checkLinearizable(history, withFootprints).verdict).toBe(verdict);
-        return verdict;
-      });
+    const verdicts = sample(fc.array(operation, { minLength: 3, maxLength: 7 }), {
+      seed: 1,
+      numRuns: 1_000,
+    }).map((history) => {
+      const { verdict } = checkLinearizable(history, plain);
+      expect(checkLinearizable(history, withFootprints).verdict).toBe(verdict);
+      return verdict;
+    });
     expect(new Set(verdicts)).toEqual(new Set(['linearizable', 'violated']));
   });
 

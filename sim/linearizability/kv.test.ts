@@ -20,10 +20,10 @@ describe('the model of a key-value store', () => {
     expect({ ...kv, initial: '' }.step('', get, '')).toBe('');
   });
 
-  it('never prunes a result that some order produces', slow, () => {
+  it('never prunes a result that some order produces', slow, async () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 2 });
     const write = fc.record({ type: fc.constantFrom('put', 'append'), value: text });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.option(text),
         fc.array(write, { maxLength: 5 }),

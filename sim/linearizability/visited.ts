@@ -148,7 +148,7 @@ export class VisitedConfigurations {
   #rehash(): void {
     this.#buckets = new Uint32Array(this.#buckets.length * 4);
     const entries = this.#entries;
-    for (let offset = 0; offset < this.#usedWords; ) {
+    for (let offset = 0; offset < this.#usedWords;) {
       const bucket = entries[offset]! & (this.#buckets.length - 1);
       entries[offset + 3] = this.#buckets[bucket]!;
       this.#buckets[bucket] = offset + 1;

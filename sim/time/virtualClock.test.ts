@@ -84,7 +84,7 @@ describe('virtual time', () => {
     expect(clock.scheduled).toBe(7);
   });
 
-  it('runs events in time order for any mix of scheduling and cancelling', () => {
+  it('runs events in time order for any mix of scheduling and cancelling', async () => {
     const action = fc.record({ ms: fc.nat(20), isTakenBack: fc.boolean(), later: fc.nat(3) });
     const property = fc.property(fc.array(action, { maxLength: 200, size: 'max' }), (actions) => {
       const clock = new VirtualClock();
@@ -100,6 +100,6 @@ describe('virtual time', () => {
       expect(firedAtMs).toHaveLength(expected);
       expect(firedAtMs).toEqual(firedAtMs.toSorted((a, b) => a - b));
     });
-    fc.assert(property, { seed: 1, numRuns: 100 });
+    await fc.assert(property, { seed: 1, numRuns: 100 });
   });
 });

@@ -74,7 +74,7 @@ describe('transactions', () => {
     expect(checkTransactions([]).verdict).toBe('strictlySerializable');
   });
 
-  it('that ran serially are accepted, however their calls overlap', slow, () => {
+  it('that ran serially are accepted, however their calls overlap', slow, async () => {
     const step = fc.record({ isRead: fc.boolean(), key: fc.constantFrom('x', 'y', 'z') });
     const transaction = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 4 }),
@@ -87,7 +87,7 @@ describe('transactions', () => {
         expect(checkTransactions(serialHistory(planned)).verdict).toBe('strictlySerializable');
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
   it('are rejected if a read misses completed appends', slow, () => {

@@ -187,7 +187,7 @@ class PathSearch {
 
   #pathTo(goal: number, start: number): readonly CycleStep[] {
     const path: CycleStep[] = [];
-    for (let current = goal; current !== start; ) {
+    for (let current = goal; current !== start;) {
       const node = this.#predecessors[current]!;
       path.push({ node, edge: this.#incomingEdges[current]! });
       current = node;

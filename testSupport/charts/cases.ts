@@ -9,6 +9,9 @@ import { ServerHarness, type ServerSetup, type StartServer } from './serverHarne
 /** A script with its own assertions. It creates its servers with `start`. */
 export type ProtocolCase = (start: StartServer) => void;
 
+/** A script that runs a property. `removal.all.test.ts` runs only synchronous scripts. */
+export type AsyncCase = (start: StartServer) => Promise<void>;
+
 /** Cases by title. */
 export type Cases = Readonly<Record<string, ProtocolCase>>;
 
@@ -16,7 +19,11 @@ export type Cases = Readonly<Record<string, ProtocolCase>>;
 export const start: StartServer = (setup?: ServerSetup) => new ServerHarness(setup);
 
 /** Registers `cases` as tests, but only if `file` is being run rather than imported. */
-export function runCases(file: string, topic: string, cases: Cases): void {
+export function runCases(
+  file: string,
+  topic: string,
+  cases: Readonly<Record<string, ProtocolCase | AsyncCase>>,
+): void {
   if (expect.getState().testPath !== file) return;
   describe(topic, () => {
     for (const [title, play] of Object.entries(cases)) it(title, () => play(start));

@@ -115,8 +115,9 @@ export function startRouter({
     const pending = new Set<(answer: ForwardAnswer) => void>();
     return {
       request({ kind, sequence, bytes }, callback) {
-        const answer = (response: ForwardAnswer) =>
-          void (pending.delete(callback) && callback(response));
+        const answer = (response: ForwardAnswer) => {
+          if (pending.delete(callback)) callback(response);
+        };
         pending.add(callback);
         sent.push({ to, kind, name: nameOf(bytes), sequence, answer });
         if (atOnce.answer !== undefined) answer(atOnce.answer);

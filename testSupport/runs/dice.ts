@@ -1,5 +1,6 @@
 /** The random choices of one schedule. `minimize` shrinks schedules, so the choices need not. */
 import * as fc from 'fast-check';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import { serverRandom } from '../../sim/random.js';
 
 export class Dice {
@@ -34,6 +35,6 @@ export class Dice {
   }
 
   sample<T>(arbitrary: fc.Arbitrary<T>): T {
-    return fc.sample(fc.noBias(arbitrary), { seed: this.between(0, 2 ** 30), numRuns: 1 })[0]!;
+    return sample(fc.noBias(arbitrary), { seed: this.between(0, 2 ** 30), numRuns: 1 })[0]!;
   }
 }

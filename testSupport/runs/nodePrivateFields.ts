@@ -80,7 +80,7 @@ export function reachableFields(
   session.connect();
   Reflect.set(globalThis, 'exchange', exchange);
   try {
-    for (visit(roots); instances.length > 0; ) {
+    for (visit(roots); instances.length > 0;) {
       const found = privateFieldsOf(session, instances);
       instances = [];
       fields.push(...found);

@@ -152,7 +152,9 @@ describe('a budget of steps', () => {
     let steps = 0;
     const coverage = await testPaths(shop(), {
       ...options,
-      sut: running(shop(), () => void steps++),
+      sut: running(shop(), () => {
+        steps++;
+      }),
     });
     expect(steps).toBeLessThanOrEqual(100);
     expect(coverageText(coverage)).toMatch(

@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import type { ArbitraryLike } from '../../properties/search/arbitraryLike.js';
 import { assertTestOptions, Doubts, type OptionNames } from '../../properties/search/doubts.js';
+import { runProperty } from '../../properties/search/fastCheckRuns.js';
 import { type SystemFactory, startSystem } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { PathStep } from './explore.js';
@@ -113,7 +114,7 @@ export async function propertyTest<M extends AnyStateMachine>(
   ): Promise<void> => {
     const stepLists = fc.array(step, { maxLength: eventsMax, size: 'max' });
     let original: unknown;
-    const property = fc.asyncProperty(stepLists, async (steps) => {
+    const property = fc.property(stepLists, async (steps) => {
       // After an abort the remaining runs do nothing, so that fast-check ends at once.
       if (options.signal?.aborted === true) return;
       try {
@@ -129,7 +130,7 @@ export async function propertyTest<M extends AnyStateMachine>(
           throw withOriginal(error, original);
       }
     });
-    const report = await fc.check(property, { numRuns: runs, seed });
+    const report = await runProperty(property, { numRuns: runs, seed });
     options.signal?.throwIfAborted();
     if (!report.failed) return;
     const { counterexample, errorInstance, numShrinks } = report;

@@ -55,7 +55,7 @@ export function* shrinking<Test extends Shrinkable>(
   let [replays, modelSteps] = [0, 0];
   const result = (): PathFailed => withOriginal(shortest.failure, failure);
   const tried = new Set<string>();
-  for (let before: unknown; before !== shortest && failure.events.length > 0; ) {
+  for (let before: unknown; before !== shortest && failure.events.length > 0;) {
     before = shortest;
     const { length } = shortest.test.path.steps;
     for (const isKept of removals(length)) {

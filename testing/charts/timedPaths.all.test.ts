@@ -55,7 +55,10 @@ type Program = ReturnType<typeof program>;
 type MakeSut = () => Sut<typeof session>;
 
 const plainSut = ({ pass, act, check }: Program): Sut<typeof session> => ({
-  send: ({ type }, { afterMs }) => void [pass(afterMs), act(type)],
+  send: ({ type }, { afterMs }) => {
+    pass(afterMs);
+    act(type);
+  },
   check,
 });
 

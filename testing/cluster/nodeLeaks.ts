@@ -60,7 +60,7 @@ export function createLeakDetector(): LeakDetector | undefined {
   const hooks = platform?.getBuiltinModule?.('node:async_hooks');
   if (hooks === undefined) return undefined;
   // Node opens stdout and stderr lazily. Open them now, so that they do not count as leaks.
-  for (const output of ['stdout', 'stderr'] as const) void platform![output];
+  for (const output of ['stdout', 'stderr'] as const) Reflect.get(platform!, output);
   return new NodeLeakDetector(hooks);
 }
 

@@ -53,7 +53,12 @@ describe('the tests of a contract', () => {
     vi.useFakeTimers();
     const runner = new RecordingRunner();
     let ended = 0;
-    const subject = { make: async () => 1, end: async () => void ended++ };
+    const subject = {
+      make: async () => 1,
+      end: async () => {
+        ended++;
+      },
+    };
     registerTests(runner, subject, { all: { answers: () => new Promise<void>(() => {}) } });
     const rejection = expect(runner.bodies.get('answers')!()).rejects.toThrow(
       'does not hold: the test completes within 120000 ms',

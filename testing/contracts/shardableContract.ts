@@ -111,7 +111,7 @@ function* chunksOf(
   shards: Shards,
   bytesMax: number,
 ): Generator<Uint8Array> {
-  for (let from: Uint8Array | undefined; ; ) {
+  for (let from: Uint8Array | undefined; ;) {
     const { piece, next }: ShardPiece = machine.give(shards, from, bytesMax);
     yield piece;
     if (next === undefined) return;

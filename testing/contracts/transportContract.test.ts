@@ -24,7 +24,9 @@ function pairWith(fault: ContractFault<Transport>[2], clock = systemClock()): Tr
       servers: { a: 'a', b: 'b' },
       knownStores: {},
     }),
-    close: async () => void (await Promise.all(original.map(closeTransport))),
+    close: async () => {
+      await Promise.all(original.map(closeTransport));
+    },
   };
 }
 

@@ -1,9 +1,8 @@
 /**
  * Produces the files that load the Lua engine on first use.
  *
- * Only `require` loads synchronously, and Node 21 and early releases of Node 22 cannot require an
- * ES module. The engine is therefore bundled into one CommonJS file. Its path is a literal, so
- * bundlers of applications include it.
+ * Only `require` loads synchronously, so the engine is bundled into one CommonJS file. Its path is
+ * a literal, so bundlers of applications include it.
  */
 import path from 'node:path';
 import { bundleCommonJs } from './bundle.js';

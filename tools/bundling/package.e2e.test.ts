@@ -18,7 +18,7 @@ const mapOf = (bundle: string) => JSON.parse(textOf(`${bundle}.map`)) as SourceM
 const sourcePath = (bundle: string, name: string) =>
   path.relative('dist', path.join(bundle, '..', name));
 const sourcesIn = (bundle: string): string[] =>
-  hasMap(bundle) ? mapOf(bundle).sources.map((name) => sourcePath(bundle, name)) : [];
+  hasMap(bundle) ? mapOf(bundle).sources.map((name) => sourcePath(bundle, name!)) : [];
 
 function run(program: string, ...flags: readonly string[]): string {
   const args = [...flags, '--input-type=module', '-e', program];

@@ -46,4 +46,4 @@ for (let run = 0; run < randomRunCount; run++) {
   if (violation !== undefined)
     await emit({ schedule: { ...schedule, forMs: violation.at + aftermathMs }, seed });
 }
-process.disconnect();
+process.disconnect!();

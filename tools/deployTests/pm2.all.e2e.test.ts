@@ -68,7 +68,9 @@ async function install(accessOf: AccessOf) {
   const run = (script: string, line: string) =>
     promisify(execFile)(process.execPath, [script, ...line.split(' ')], { cwd: folder, env });
   await run(mainPath, `init --id s1 --data data/s1 --servers s1=${address}`);
-  onTestFinished(async () => void (await run(pm2Path, 'kill')));
+  onTestFinished(async () => {
+    await run(pm2Path, 'kill');
+  });
   return { folder, url: `http://127.0.0.1:${webPort}/`, pm2: (line: string) => run(pm2Path, line) };
 }
 

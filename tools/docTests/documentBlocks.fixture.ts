@@ -95,7 +95,7 @@ export function expectedOutput(text: string): readonly string[] {
 
 /** Returns a pattern for the whole text of a block's `output`. */
 export function outputPattern(output: string): RegExp {
-  const escaped = output.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&');
+  const escaped = RegExp.escape(output);
   return new RegExp(`^${escaped.replaceAll('…', '[^]*')}\n$`, 'u');
 }
 

@@ -57,9 +57,9 @@ describe('the programs of the documents', () => {
   const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
 
   const compilerOptions = {
-    target: 'es2023',
+    target: 'es2026',
     module: 'nodenext',
-    lib: ['es2023', 'esnext.disposable', 'dom'],
+    lib: ['es2026', 'esnext.disposable', 'dom'],
     strict: true,
     skipLibCheck: true,
     types: ['node'],

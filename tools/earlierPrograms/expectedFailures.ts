@@ -74,4 +74,8 @@ export const expectedFailures: readonly ExpectedFailure[] = [
       `${operations}/runbook.md:169: raftchart shards add`,
     ],
   },
+  {
+    step: '`dead-end` and `unreachable-state` only warn.',
+    programs: ['docs/2-guides/testing/lint.md:21: npx raftchart lint'],
+  },
 ];

@@ -30,7 +30,7 @@ async function handleRequest({ id, sources, search }: MutantSearchRequest) {
 process.once('disconnect', () => process.exit());
 process.once('message', (request: MutantSearchRequest) => {
   handleRequest(request).then(
-    (result) => process.send!(result, () => process.disconnect()),
+    (result) => process.send!(result, () => process.disconnect!()),
     (error: Error) => {
       process.stderr.write(`${request.id}: ${error.stack ?? error.message}\n`);
       process.exit(1);

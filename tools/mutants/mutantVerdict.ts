@@ -64,7 +64,7 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
     try {
       sources[url] = applyTextChange(sources[url] ?? readFileSync(file, 'utf8'), change);
     } catch (error) {
-      throw new RangeError(`mutant ${id}: ${(error as Error).message}`);
+      throw new RangeError(`mutant ${id}: ${(error as Error).message}`, { cause: error });
     }
   }
   return sources;

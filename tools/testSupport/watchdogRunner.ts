@@ -74,12 +74,12 @@ export default class WatchdogRunner extends TestRunner {
     return super.onAfterRunSuite(suite);
   }
 
-  override onAfterRunFiles(): void {
+  override onAfterRunFiles(files: RunnerTestFile[]): void {
     // The process may wait for its next file for any time, but its event loop must keep turning.
     const watchIdle = () => this.#watch(`code that ${this.#lastFile} left running`);
     watchIdle();
     idleTimer = setInterval(watchIdle, 500).unref();
-    super.onAfterRunFiles();
+    super.onAfterRunFiles(files);
   }
 
   /** Watches the running tests, or else the hooks that follow `task`. */

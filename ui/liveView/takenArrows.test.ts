@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createActor, createMachine, enqueueActions, raise } from 'xstate';
 import { randomMachines } from '../../diagram/testSupport/randomCharts.fixture.js';
+import { sample } from '../../properties/search/fastCheckRuns.js';
 import type { HistoryEntry } from '../../services/platform/operations/admin/actorAdmin.js';
 import { outlineOf } from '../../services/replicated/reads/listing/describeMachines.js';
 import { slow } from '../../testSupport/sampling.js';
@@ -50,12 +51,15 @@ it('a migration and a failed step take no arrow', () => {
 });
 
 it('on random charts, XState took every inferred arrow, and most arrows are inferred', slow, () => {
-  const numbers = fc.sample(fc.infiniteStream(fc.noBias(fc.nat())), { seed: 1, numRuns: 1 })[0]!;
+  const numbers = sample(fc.iterator(fc.noBias(fc.nat()), { minLength: Infinity }), {
+    seed: 1,
+    numRuns: 1,
+  })[0]!;
   const events = ['x', 'y', 'z.z'];
   const machines = randomMachines(100, {
     names: ['a', 'b', 'c'],
     eventOf: (_, pick) => pick([...events, 'z.*']),
-    guardOf: (pick) => pick([undefined, () => numbers.next().value % 2 === 0]),
+    guardOf: (pick) => pick([undefined, () => numbers.next().value! % 2 === 0]),
   });
   const counts = { real: 0, inferred: 0 };
   for (const machine of machines) {
@@ -73,7 +77,7 @@ it('on random charts, XState took every inferred arrow, and most arrows are infe
     }).start();
     for (let n = 0; n < 15 && actor.getSnapshot().status === 'active'; n++) {
       const before = pathsOf(actor.getSnapshot().value);
-      const type = events[numbers.next().value % events.length]!;
+      const type = events[numbers.next().value! % events.length]!;
       real.clear();
       actor.send({ type });
       const after = pathsOf(actor.getSnapshot().value);

@@ -12,9 +12,9 @@ describe('a store that crashes repeatedly', () => {
       ['varying record limits', [1, unlimited, 2], 200],
     ];
   for (const [variant, segmentRecordsMax, runs] of variants)
-    it(`neither loses durable writes nor invents data: ${variant}`, () => {
+    it(`neither loses durable writes nor invents data: ${variant}`, async () => {
       const totals = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, restarted: 0 };
-      fc.assert(
+      await fc.assert(
         fc.property(commands, (sequence) => {
           const crashTest = new CrashTest(segmentRecordsMax);
           for (const command of sequence) crashTest.perform(command);

@@ -47,7 +47,13 @@ it('a reader closes its file once', () => {
   const { disk, snapshots } = start();
   let count = 0;
   disk.openToRead = (_name, done) =>
-    done(undefined, { length: 0, read() {}, close: () => void count++ });
+    done(undefined, {
+      length: 0,
+      read() {},
+      close: () => {
+        count++;
+      },
+    });
   snapshots.open(baseAt(2), (_, reader) => {
     reader.close();
     expect(count).toBe(1);

@@ -84,7 +84,7 @@ export class TcpConnection {
   #listenTo(socket: Socket): void {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, keepAliveMs);
-    socket.on('data', (chunk) => this.#onData(chunk));
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', this.#flush);
     socket.on('error', (error: NodeJS.ErrnoException) => {
       this.#lastError = describeSocketError(error);

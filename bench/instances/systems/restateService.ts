@@ -3,15 +3,6 @@ import { createServer } from 'node:http2';
 import { increment, nextStateOf, type StoredState, type Turn, turnstile } from '../charts.js';
 import { requireRival } from './system.js';
 
-// The SDK needs this function, which Node 20 lacks.
-(Promise as { withResolvers?: () => object }).withResolvers ??= () => {
-  let [resolve, reject]: unknown[] = [];
-  const promise = new Promise((onValue, onError) => {
-    [resolve, reject] = [onValue, onError];
-  });
-  return { promise, resolve, reject };
-};
-
 const { createEndpointHandler, object, workflow } = requireRival('@restatedev/restate-sdk');
 
 function read(context: any): Promise<StoredState | undefined> {

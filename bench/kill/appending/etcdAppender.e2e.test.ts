@@ -1,5 +1,10 @@
 /** Tests the etcd appender against fake servers that respond, reject, disconnect or stay silent. */
-import { createServer, type Http2Server, type ServerHttp2Session } from 'node:http2';
+import {
+  createServer,
+  type Http2Server,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { afterEach, expect, it } from 'vitest';
 import { EtcdAppender } from './appender.js';
 
@@ -19,7 +24,7 @@ async function appenderTo(behaviour: Behaviour, responseTimeoutMs = 5_000): Prom
   const server = createServer();
   servers.push(server);
   server.on('session', (session) => sessions.push(session));
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
     if (behaviour === 'hangs up') stream.session?.destroy();
     if (behaviour === 'refuses') {

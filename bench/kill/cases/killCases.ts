@@ -241,7 +241,9 @@ async function startBusyLoops({ folder }: BackgroundContext): Promise<Background
   });
   return {
     keys: [],
-    stop: async () => void (await Promise.all(loops.map((loop) => loop.kill()))),
+    stop: async () => {
+      await Promise.all(loops.map((loop) => loop.kill()));
+    },
     verify: () => [],
   };
 }

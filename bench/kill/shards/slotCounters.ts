@@ -13,8 +13,7 @@ import { violationLine } from '../verify.js';
 import type { ClientWorkload } from './reconnectingClients.js';
 
 export type IncrementOutcome =
-  | { readonly type: 'done'; readonly value: number }
-  | { readonly type: 'notDone' | 'unknown' };
+  { readonly type: 'done'; readonly value: number } | { readonly type: 'notDone' | 'unknown' };
 
 /** One key per slot, indexed by slot. */
 export const counterKeys: readonly string[] = (() => {

@@ -201,7 +201,7 @@ class Soak {
   }
 
   *#rounds(faults: readonly Fault[], endMs: number, countMin = 0): Generator<Fault> {
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       for (const fault of shuffled(this.#site, faults)) {
         if (count++ >= countMin && this.#site.timeline.nowMs() >= endMs) return;
         yield fault;

@@ -57,7 +57,7 @@ async function* scan(
 }
 
 async function* readList(source: CollectionSource): Pages {
-  for (let start = 0, size = firstPageSize; ; ) {
+  for (let start = 0, size = firstPageSize; ;) {
     const range = ['LRANGE', source.key, String(start)];
     const commandFor = (max: number) => [...range, String(start + max - 1)];
     const { reply, count } = await requestPage(source, size, commandFor);

@@ -82,7 +82,7 @@ async function* readRange(
   countPrefix: RedisCommand = [],
 ): AsyncGenerator<readonly (readonly RedisReply[])[]> {
   // Redis before 6.2 has no exclusive ranges.
-  for (let start = 0n, size = firstPageSize; start <= idMax; ) {
+  for (let start = 0n, size = firstPageSize; start <= idMax;) {
     const range = [...command, formatId(start), '+', ...countPrefix];
     const { reply, count } = await requestPage(source, size, (max) => [...range, String(max)]);
     const items = itemsOf(reply).map(itemsOf);

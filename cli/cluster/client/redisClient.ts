@@ -148,7 +148,7 @@ export class RedisConnection {
       signal?.removeEventListener('abort', onAbort);
       this.#fail('it closed the connection');
     });
-    socket.on('data', (chunk) => this.#onData(chunk));
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     // Lift the listener limit: every connection listens to this signal, and there may be many.
     if (signal !== undefined) setMaxListeners(0, signal);
     signal?.addEventListener('abort', onAbort);

@@ -23,9 +23,9 @@ describe('replies of a Redis server', () => {
     },
   ];
 
-  it('are the same however the stream is split into chunks', () => {
+  it('are the same however the stream is split into chunks', async () => {
     const cuts = fc.array(fc.nat(text.length), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(cuts, (positions) => {
         const reader = new ReplyParser();
         const ends = [...positions, text.length].sort((a, b) => a - b);

@@ -126,7 +126,7 @@ export function ipcSupervisor(server: ServerId, group: string): Supervisor {
       if (!process.connected) stop('now');
     },
     close() {
-      if (process.connected) process.disconnect();
+      if (process.connected) process.disconnect!();
     },
   };
 }

@@ -60,7 +60,7 @@ function Server({ shop, server, newest }) {
         <button
           type="button"
           aria-label={`${isDead ? 'Restart' : 'Kill'} ${id}`}
-          onClick={() => void (isDead ? shop.restart(id) : shop.stop(id))}
+          onClick={() => (isDead ? shop.restart(id) : shop.stop(id))}
         >
           {isDead ? 'Restart' : 'Kill'}
         </button>

@@ -151,7 +151,9 @@ export class GoldenCluster {
       time: this.time,
       snapshots: this.#snapshots,
       send: (to, content) => this.network.send({ from: id, to, content }),
-      trace: (line) => void (this.#isQuiet || this.#trace.push(line)),
+      trace: (line) => {
+        if (!this.#isQuiet) this.#trace.push(line);
+      },
       announce: (line) => void this.#trace.push(line),
     };
     return new GoldenServer(

@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { faultSchedules, runs, seeds } from '../../faultSchedules.fixture.js';
 import { electionSafety } from '../../laws/raft/electionSafety.js';
+import { runProperty } from '../../search/fastCheckRuns.js';
 import { play } from '../../search/play.js';
 import { voteMutants } from './votes.js';
 
@@ -15,6 +16,11 @@ const electsOneLeader = fc.property(faultSchedules, seeds, (schedule, seed) => {
 
 const otherSeeds = Array.from({ length: 19 }, (_, n) => n + 2);
 
-it.each([runs.seed, ...otherSeeds])('the schedules of seed %i expose a double vote', (seed) => {
-  expect(fc.check(electsOneLeader, { ...runs, seed, endOnFailure: true }).failed).toBe(true);
-});
+it.each([runs.seed, ...otherSeeds])(
+  'the schedules of seed %i expose a double vote',
+  async (seed) => {
+    expect((await runProperty(electsOneLeader, { ...runs, seed, endOnFailure: true })).failed).toBe(
+      true,
+    );
+  },
+);

@@ -32,7 +32,7 @@ export function applyTextChange(text: string, { file, find, replace }: TextChang
 function patternOf(find: string): RegExp {
   const tokens = find.match(/\w+|[^\w\s]/gu) ?? [];
   const pattern = tokens.map((token, index) => {
-    const escaped = token.replace(/[$()*+./?[\\\]^{|}]/u, '\\$&');
+    const escaped = RegExp.escape(token);
     const isBetweenWords = index > 0 && /^\w/u.test(token) && /^\w/u.test(tokens[index - 1]!);
     return `${index === 0 ? '' : isBetweenWords ? '\\s+' : '\\s*'}${escaped}`;
   });

@@ -55,7 +55,7 @@ export function tickRaft(host: RaftHost, omitted?: Omission): RaftPeer {
       for (const release of outbox.splice(0)) release();
       if (applied < base.index && !omits('ignoresSnapshotState'))
         host.apply({ index: base.index, snapshot: image });
-      for (applied = Math.max(applied, base.index); applied < committed; )
+      for (applied = Math.max(applied, base.index); applied < committed;)
         host.apply(at(++applied)!);
     }, 1);
   }

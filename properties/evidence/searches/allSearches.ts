@@ -17,6 +17,7 @@ import { allLaws } from '../../laws/allLaws.js';
 import { quietPeriodMs } from '../../laws/quietPeriod.js';
 import { TransitionCounter } from '../../laws/transitionCounter.js';
 import type { Case } from '../../search/campaign.js';
+import { sample } from '../../search/fastCheckRuns.js';
 import { withTransitionCounter } from '../../search/play.js';
 import { returningLeaders } from '../../search/returningLeaders.js';
 import { schedules } from '../../search/schedules.js';
@@ -195,7 +196,7 @@ function fuzzerSearch(fuzzer: Fuzzer): SeedSearch {
 
 async function playJob(seed: number): Promise<string | undefined> {
   const arbitrary = fc.noBias(fc.oneof(jobSchedules, withBadRecords));
-  const schedule = { ...fc.sample(arbitrary, { seed, numRuns: 1 })[0]!, seed };
+  const schedule = { ...sample(arbitrary, { seed, numRuns: 1 })[0]!, seed };
   const problem = checkJob(await simulateJob(schedule, { untilMs: 120_000 }), schedule);
   return problem && `Jobs Match One Program: ${problem}`;
 }

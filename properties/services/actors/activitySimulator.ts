@@ -23,6 +23,7 @@ import { draw, purposes, textHash } from '../../../sim/random.js';
 import type { Timeline } from '../../../sim/timeline.js';
 import type { ArbitraryLike } from '../../search/arbitraryLike.js';
 import { activityNameOf } from '../../search/asyncActivities.js';
+import { sample } from '../../search/fastCheckRuns.js';
 
 /** A generator, or a function that chooses one for each call. */
 type Generated<T> = ArbitraryLike<T> | ((call: ProgressCall<any>) => ArbitraryLike<T>);
@@ -168,7 +169,7 @@ export class ActivitySimulator {
       const seed = draw(this.#options.seed, purposes.activity, textHash(name), count, valueCount++);
       // fast-check biases a first sample toward small and extreme values. Keep that in a third.
       const source = seed % 3 === 0 ? arbitrary : fc.noBias(arbitrary);
-      return fc.sample(source, { seed, numRuns: 1 })[0]!;
+      return sample(source, { seed, numRuns: 1 })[0]!;
     };
   }
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../services/replicated/step/machineVersions.js';
 import type { FaultKind } from '../../../sim/faults/fault.js';
 import type { ActivityFault, GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
+import { sample } from '../../search/fastCheckRuns.js';
 import { type ClusterFaults, clusterFaults, draftTime } from '../shards/clusterFaults.js';
 import { operatorLoad } from '../shards/machineWorkload.js';
 
@@ -83,7 +84,7 @@ export function actorSchedules(
   options: ActorScheduleOptions,
 ): fc.Arbitrary<GroupsSchedule<readonly unknown[]>> {
   const { machines, versionCode, command, groupCount, servers, faults, settleMs } = options;
-  const samples = fc.sample(fc.noBias(command), { seed: 1, numRuns: 64 });
+  const samples = sample(fc.noBias(command), { seed: 1, numRuns: 64 });
   const cluster = clusterFaults({
     groups: Array.from({ length: groupCount }, (_, n) => `g${n + 1}`),
     servers,

@@ -57,6 +57,7 @@ import type { Case } from '../../search/campaign.js';
 import { assertConditions } from '../../search/conditions.js';
 import { assertTestOptions, Doubts, type OptionNames } from '../../search/doubts.js';
 import { eventDescriptorsIn, isDescribed } from '../../search/eventDescriptors.js';
+import { sample } from '../../search/fastCheckRuns.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload, type MachineWorkloadOptions } from '../shards/machineWorkload.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
@@ -172,7 +173,7 @@ export function searchActors<Ms extends MachinesByName>(
       chart.original.root,
     ]),
   );
-  const samples = fc.sample(command as fc.Arbitrary<any>, { seed: 1, numRuns: 200 });
+  const samples = sample(command as fc.Arbitrary<any>, { seed: 1, numRuns: 200 });
   assertWorkflowsStart(versionCode, samples);
   for (const { machine, event } of samples) {
     const root = roots.get(machine);

@@ -36,7 +36,10 @@ export function startWorkers(options: SimulatedWorkersOptions, context: Workload
       draw(seed, purposes.activity, slot, generation, purpose) % below;
     /** The callbacks that wait for the end of a freeze. A crash is a freeze that never ends. */
     let held: (() => void)[] | undefined;
-    const whenRunning = (run: () => void): void => void (held?.push(run) ?? run());
+    const whenRunning = (run: () => void): void => {
+      if (held === undefined) run();
+      else held.push(run);
+    };
     const clock: Clock = {
       monotonicMs: () => base.monotonicMs(),
       wallMs: () => base.wallMs(),

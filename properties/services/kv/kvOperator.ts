@@ -54,7 +54,8 @@ export class KvOperator {
       this.#pending.set(request, `last ended with: ${outcome.message}`);
       clock.schedule(retryDelayMs, () => this.change(request));
     };
-    void new ShardsProcedure(request, { ...options, slotCount }, onOutcome);
+    // oxlint-disable-next-line no-new
+    new ShardsProcedure(request, { ...options, slotCount }, onOutcome);
   }
 
   readonly send: SendAdminCommand = (address, command, _timeoutMs, done) => {

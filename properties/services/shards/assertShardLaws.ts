@@ -31,6 +31,7 @@ import {
 import { rejectingAsyncActivities } from '../../search/asyncActivities.js';
 import type { Case } from '../../search/campaign.js';
 import { assertTestOptions, type OptionNames } from '../../search/doubts.js';
+import { sample } from '../../search/fastCheckRuns.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
@@ -192,7 +193,7 @@ function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> 
       'the state machine has a refusal, but the router needs redirects to be thrown',
     );
   const groups = Array.from({ length: groupCount }, (_, n) => `g${n + 1}`);
-  const samples = fc.sample(fc.noBias(command), { seed: 1, numRuns: busyShardsMax });
+  const samples = sample(fc.noBias(command), { seed: 1, numRuns: busyShardsMax });
   const shardsOf = (item: unknown) => machine.shardsOf(item);
   const usedShards = samples.flatMap<number | 'all'>(shardsOf).filter((shard) => shard !== 'all');
   const cluster = clusterFaults({

@@ -62,7 +62,7 @@ describe('one move', () => {
     });
     groups.runUntil(beginMs);
     const moments = new Set([beginMs]);
-    for (let hasBegun = false; !hasBegun || watch.isWaiting!(); ) {
+    for (let hasBegun = false; !hasBegun || watch.isWaiting!();) {
       groups.step();
       moments.add(groups.nowMs);
       hasBegun ||= watch.isWaiting!();

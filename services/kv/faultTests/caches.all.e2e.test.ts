@@ -62,7 +62,8 @@ describe('keyv', () => {
 describe('cache-manager', () => {
   it('computes a value once, and then serves it from the cache', async () => {
     const keyv = keyvOf('cache');
-    const cache = createCache({ stores: [keyv] });
+    // cache-manager still declares the types of Keyv 5.
+    const cache = createCache({ stores: [keyv as never] });
     let computed = 0;
     const getOrCompute = () => cache.wrap('answer', () => Promise.resolve(++computed), 600_000);
     expect([await getOrCompute(), await getOrCompute()]).toEqual([1, 1]);

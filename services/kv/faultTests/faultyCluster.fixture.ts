@@ -125,7 +125,7 @@ export class FaultyCluster {
    * election.
    */
   async waitUntilElectionStalls(id: TestServerId): Promise<void> {
-    for (let consecutivePolls = 0; consecutivePolls < 20; ) {
+    for (let consecutivePolls = 0; consecutivePolls < 20;) {
       const status = await fetchStatus(this.redisPort(id));
       consecutivePolls = status?.role === 'preCandidate' ? consecutivePolls + 1 : 0;
     }

@@ -116,9 +116,13 @@ describe('while the leader is killed', () => {
     const leader = (await cluster.leader()).id;
     const [senderId, receiverId] = cluster.others(leader) as [TestServerId, TestServerId];
     const publisher = connect(senderId);
+    const nodeRedisAdapter = createAdapter(
+      await nodeRedis(receiverId),
+      await nodeRedis(receiverId),
+    );
     const [sender, receiver, onLeader] = await Promise.all([
       socketServer(createAdapter(publisher, connect(senderId))),
-      socketServer(createAdapter(await nodeRedis(receiverId), await nodeRedis(receiverId))),
+      socketServer(nodeRedisAdapter),
       socketServer(createAdapter(connect(leader), connect(leader))),
     ]);
     const seesAllSockets = async () => expect(await sender.server.fetchSockets()).toHaveLength(3);

@@ -15,7 +15,7 @@ export function decompose(value: number): [bigint, number] {
 export function scaleByPowerOfTwo(value: number, exponent: number): number {
   let result = value;
   // Apply the exponent in parts of at most 1,000, smallest first, so that only the last can round.
-  for (let remaining = Math.max(-2200, Math.min(2200, exponent)); remaining !== 0; ) {
+  for (let remaining = Math.max(-2200, Math.min(2200, exponent)); remaining !== 0;) {
     const part = remaining % 1000 || Math.sign(remaining) * 1000;
     scratch.setUint32(0, (part + 1023) << 20);
     scratch.setUint32(4, 0);

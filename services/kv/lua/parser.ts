@@ -381,7 +381,7 @@ class Parser {
   }
 
   #suffixedExpression(): Expression {
-    for (let node = this.#primaryExpression(); ; ) {
+    for (let node = this.#primaryExpression(); ;) {
       if (this.#accept('.')) {
         node = this.#field(node);
       } else if (this.#accept('[')) {

@@ -102,7 +102,7 @@ export class Table {
     if (low < this.#capacity || (low > 0 && array[low - 1] === undefined)) {
       charge(4);
       low = 0;
-      for (let high = this.#capacity; high - low > 1; ) {
+      for (let high = this.#capacity; high - low > 1;) {
         const middle = (low + high) >>> 1;
         if (middle > array.length || array[middle - 1] === undefined) high = middle;
         else low = middle;
@@ -150,7 +150,7 @@ export class Table {
 
   #append(value: Value): void {
     const { array } = this;
-    for (let next = value; next !== undefined; ) {
+    for (let next = value; next !== undefined;) {
       allocate(16);
       array.push(next);
       next = this.get(array.length + 1);

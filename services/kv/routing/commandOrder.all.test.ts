@@ -115,9 +115,9 @@ class Scenario {
   }
 }
 
-it('runs commands exactly once and in order while slots migrate', () => {
+it('runs commands exactly once and in order while slots migrate', async () => {
   const delays = fc.array(fc.nat(5), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(actionArbitrary, { minLength: 5, maxLength: 60 }),
       delays,

@@ -80,7 +80,7 @@ function maySpanGroups(commands: readonly string[]): boolean {
   });
 }
 
-it('gives the replies of a single group while slots move', () => {
+it('gives the replies of a single group while slots move', async () => {
   const delays = fc.array(fc.nat(3), { minLength: 1, maxLength: 9 });
   const hosted = fc.constantFrom(names, ['main']);
   const actions = fc.array(action, { minLength: 8, maxLength: 30 });
@@ -116,7 +116,7 @@ it('gives the replies of a single group while slots move', () => {
       expect(replies[index], commands.join('; ')).toBe(expected);
     }
   });
-  fc.assert(property, { seed: 31, numRuns: triesAll ? 100 : 2, endOnFailure: true });
+  await fc.assert(property, { seed: 31, numRuns: triesAll ? 100 : 2, endOnFailure: true });
 });
 
 it('rejects an EXEC whose RENAME a move divides between two attempts', () => {

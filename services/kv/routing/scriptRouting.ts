@@ -291,7 +291,9 @@ function forEachConcurrently<T>(
   done: () => void,
 ): void {
   let pendingCount = items.length + 1;
-  const onEnd = () => void (--pendingCount === 0 && done());
+  const onEnd = () => {
+    if (--pendingCount === 0) done();
+  };
   for (const item of items) start(item, onEnd);
   onEnd();
 }
@@ -317,7 +319,7 @@ function mergeOutcomes(opcode: number, outcomes: readonly PortOutcome[]): PortOu
 
 function elementsOf(reply: Reply): Reply[] {
   const elements: Reply[] = [];
-  for (const reader = new FieldReader(reply, 1); reader.hasMore; ) elements.push(reader.field());
+  for (const reader = new FieldReader(reply, 1); reader.hasMore;) elements.push(reader.field());
   return elements;
 }
 
@@ -344,7 +346,7 @@ function commandsIn(
   if (!isContainer(command[0])) return isMatch(command[0]!) ? [command] : noItems;
   return unlessMalformed(noItems, () => {
     const found: Uint8Array[] = [];
-    for (const reader = nestedCommandReader(command); reader.hasMore; ) {
+    for (const reader = nestedCommandReader(command); reader.hasMore;) {
       reader.next();
       if (isMatch(command[reader.start]!)) found.push(command.subarray(reader.start, reader.end));
     }

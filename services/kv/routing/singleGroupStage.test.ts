@@ -55,7 +55,7 @@ it('retries a write that only other slots, other connections or redirects have f
 it(
   'applies exactly the acknowledged writes in order, in whatever order outcomes arrive',
   slow,
-  () => {
+  async () => {
     const options = fc.record({
       delaysMs: fc.array(fc.nat(9), { minLength: 1 }),
       moveMs: fc.nat(12),
@@ -75,6 +75,6 @@ it(
         expect(run([`GET ${key}`])).toEqual([[last < 0 ? '$-1' : String(last)]]);
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 100 });
+    await fc.assert(property, { seed: 1, numRuns: 100 });
   },
 );

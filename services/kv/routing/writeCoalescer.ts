@@ -45,7 +45,7 @@ export class WriteCoalescer {
   #submitCollected(group: GroupAccess): void {
     // Iterate over the live arrays, so that commands added by callbacks are submitted in order.
     const [commands, callbacks] = [this.#commands, this.#callbacks];
-    for (let from = 0; from < commands.length; ) {
+    for (let from = 0; from < commands.length;) {
       let to = from;
       const toMax = Math.min(commands.length, from + batchLengthMax);
       while (to < toMax && isShortWrite(commands[to]!)) to++;

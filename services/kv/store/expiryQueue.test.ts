@@ -4,12 +4,12 @@ import { slow } from '../../../testSupport/sampling.js';
 import { type Expiring, ExpiryQueue } from './expiryQueue.js';
 
 describe('ExpiryQueue', () => {
-  it('keeps the earliest member first after any additions and removals', slow, () => {
+  it('keeps the earliest member first after any additions and removals', slow, async () => {
     const step = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 200 }) }),
       fc.record({ remove: fc.nat(50) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
         const queue = new ExpiryQueue<Expiring>();
         const members: Expiring[] = [];

@@ -5,6 +5,7 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { sample } from '../../../properties/search/fastCheckRuns.js';
 import { latin1 } from '../../platform/redis/protocol/latin1.js';
 import type { Reply } from '../../platform/redis/protocol/reply.js';
 import {
@@ -83,7 +84,7 @@ function worstCallsOf(command: StoreCommand, state: Uint8Array): Set<Words> {
   const probe = new LimitedStore(longWorkMin);
   probe.limits = limits;
   probe.group.restore([state]);
-  const calls = fc.sample(hostileCallsOf(command), { seed: 5, numRuns: 24, unbiased: true });
+  const calls = sample(fc.noBias(hostileCallsOf(command)), { seed: 5, numRuns: 24 });
   const costs = calls.map((words) => {
     const request = paths.alone!(probe, words);
     if (request === undefined) return { words, steps: 0, bytes: 0 };

@@ -20,7 +20,7 @@ const leafBytes = (keyspace: Keyspace) =>
     .reduce((sum, leaf) => sum + leaf.heldBytes, 0);
 
 describe('memory accounting of a keyspace', () => {
-  it('equals the sum over its leaves after any splits, copies and removals', slow, () => {
+  it('equals the sum over its leaves after any splits, copies and removals', slow, async () => {
     const step = fc.record({
       action: fc.constantFrom(
         ...(['put', 'put', 'put', 'remove', 'advance', 'freeze', 'clear'] as const),
@@ -30,7 +30,7 @@ describe('memory accounting of a keyspace', () => {
       size: fc.constantFrom(1, 200, 5_000),
       count: fc.constantFrom(1, 400),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const keyspace = new Keyspace();
         let version = 0;

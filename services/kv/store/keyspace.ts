@@ -236,7 +236,7 @@ export class Keyspace {
    * are copied into a leaf in bulk.
    */
   putRecords(records: MigratedRecords): void {
-    for (let from = 0; from < records.size; ) {
+    for (let from = 0; from < records.size;) {
       const isCopyable = this.#partialCollection === undefined && records.isInline(from);
       const to = isCopyable ? this.#copyRun(records, from) : from;
       if (to === from) {

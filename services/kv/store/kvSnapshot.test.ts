@@ -123,8 +123,8 @@ describe('a frozen view', () => {
   it(
     'yields the state at its creation, however reads of slices and writes interleave',
     slow,
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(
           fc.array(fc.oneof(change, viewAction), { maxLength: 40, size: 'max' }),
           (steps) => {
@@ -207,9 +207,9 @@ function filledStore(count: number): KvStateMachine {
 }
 
 describe('an incremental restore', () => {
-  it('accepts chunks of any size and does not retain them', slow, () => {
+  it('accepts chunks of any size and does not retain them', slow, async () => {
     const whole = bytesOf(filledStore(300).snapshot());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 1 }), (sizes) => {
         const store = kvStateMachine();
         const restoring = store.beginRestore();

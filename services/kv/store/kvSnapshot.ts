@@ -80,7 +80,7 @@ function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
       const size = leaf.recordSize(index);
       const largeValue = leaf.outOfLineValue(index);
       if (largeValue?.tree !== undefined) {
-        for (let rank: number | undefined = 0; rank !== undefined; ) {
+        for (let rank: number | undefined = 0; rank !== undefined;) {
           const fragment: Fragment = new Fragment(leaf.keyAt(index), leaf.item(index), rank);
           if (!hasCapacity(fragment.size)) yield replaceSlice(fragment.size);
           offset = fragment.put(slice, putLength(slice, offset, fragment.size));

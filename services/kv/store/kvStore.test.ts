@@ -190,8 +190,8 @@ function* chunksOf(bytes: Uint8Array, length: number): Generator<Uint8Array> {
 }
 
 describe('kvStateMachine', () => {
-  it('matches the model, also on servers that restart from snapshots', slow, () => {
-    fc.assert(
+  it('matches the model, also on servers that restart from snapshots', slow, async () => {
+    await fc.assert(
       fc.property(steps, (allSteps) => {
         const model = new Model();
         const neverRestarted = withLog();
@@ -369,9 +369,9 @@ describe('kvStateMachine', () => {
     }
   });
 
-  it('survives any bytes as a command', slow, () => {
+  it('survives any bytes as a command', slow, async () => {
     const store = kvStateMachine('s1');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20 }), fc.nat(127), (bytes, opcode) => {
         const command = new Uint8Array([opcode, ...bytes]);
         const entry = { index: 1, term: 1, at: 1, featureLevel: 2, random: () => 0 };

@@ -246,7 +246,7 @@ export class Leaf implements Expiring {
     let index = middle;
     while (index < size && hasSameHashAsPrevious(index)) index++;
     if (index < size) return index;
-    for (index = middle; index > 0 && hasSameHashAsPrevious(index); ) index--;
+    for (index = middle; index > 0 && hasSameHashAsPrevious(index);) index--;
     return index;
   }
 

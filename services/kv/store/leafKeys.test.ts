@@ -23,7 +23,7 @@ const change = fc.record({
 });
 
 describe('LeafKeys', () => {
-  it('matches an array of pairs after any sequence of changes', slow, () => {
+  it('matches an array of pairs after any sequence of changes', slow, async () => {
     const isEven = (offset: number) => offset % 2 === 0;
     const run = fc.property(fc.array(change, { maxLength: 200, size: 'max' }), (changes) => {
       const keys = new LeafKeys();
@@ -48,7 +48,7 @@ describe('LeafKeys', () => {
         expect(pairsOf(keys)).toEqual(model);
       }
     });
-    fc.assert(run, { seed: 1, numRuns: 50 });
+    await fc.assert(run, { seed: 1, numRuns: 50 });
   });
 
   it('stores the largest 32-bit hash and offset', () => {

@@ -28,8 +28,7 @@ export const isBefore = (a: FeedPosition, b: FeedPosition): boolean =>
 
 /** A published message, or the confirmation that a subscription update has been applied. */
 export type FeedItem =
-  | { readonly topic: string; readonly message: Uint8Array }
-  | { readonly sequence: number };
+  { readonly topic: string; readonly message: Uint8Array } | { readonly sequence: number };
 
 export interface Poll {
   readonly id: string;

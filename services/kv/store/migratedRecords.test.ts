@@ -39,7 +39,7 @@ function put(keyspaces: readonly Keyspace[], batches: readonly KeyBatch[]) {
   }
 }
 
-it('imports migrated records as if each were put individually', slow, () => {
+it('imports migrated records as if each were put individually', slow, async () => {
   const run = fc.property(
     fc.array(keyBatch, { maxLength: 4 }),
     fc.array(keyBatch, { maxLength: 4 }),
@@ -56,7 +56,7 @@ it('imports migrated records as if each were put individually', slow, () => {
         keyspace.advance(10);
         keyspace.freeze();
       }
-      for (let from: Uint8Array | undefined; ; ) {
+      for (let from: Uint8Array | undefined; ;) {
         const { piece: chunk, next } = exportSlots(source, slots, from, bytesMax);
         importSlots(destination, chunk, version);
         if (next === undefined) break;
@@ -75,7 +75,7 @@ it('imports migrated records as if each were put individually', slow, () => {
       ]);
     },
   );
-  fc.assert(run, { seed: 1, numRuns: 60 });
+  await fc.assert(run, { seed: 1, numRuns: 60 });
 });
 
 const allSlots = { first: 0, last: slotCount - 1 };

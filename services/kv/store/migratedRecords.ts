@@ -47,7 +47,7 @@ export class MigratedRecords {
     const extraBytes = countFields(chunk) * encodedVersion.length;
     this.#bytes = bufferFor(extraBytes + chunk.length);
     this.#bytes.set(chunk, extraBytes);
-    for (let offset = 0; offset < chunk.length; )
+    for (let offset = 0; offset < chunk.length;)
       offset = this.#rewriteRecord(chunk, offset, extraBytes, encodedVersion);
   }
 

@@ -31,8 +31,8 @@ end`;
 
 const snapshotOf = (store: TestStore) => Buffer.concat([...store.machine.snapshot()]);
 
-it('leaves no trace of an aborted script, also not in a snapshot that is being written', () => {
-  fc.assert(
+it('leaves no trace of an aborted script, even in a snapshot that is being written', async () => {
+  await fc.assert(
     fc.property(writes, writes, fc.boolean(), (aborted, later, isSnapshotOpen) => {
       const [store, twin] = [new TestStore(), new TestStore()];
       for (const item of [store, twin]) expect(item.run(['EVAL', fillScript, '0'])).toBeNull();

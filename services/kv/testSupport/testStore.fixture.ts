@@ -83,7 +83,7 @@ export function plainReply(reply: Reply): PlainReply {
     case replyType.nestedMap:
     case replyType.push: {
       const elements: PlainReply[] = [];
-      for (const reader = new FieldReader(reply, 1); reader.hasMore; )
+      for (const reader = new FieldReader(reply, 1); reader.hasMore;)
         elements.push(plainReply(reader.field()));
       return elements;
     }

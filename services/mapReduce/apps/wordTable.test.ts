@@ -13,12 +13,12 @@ function countWords(text: string): Record<string, number> {
 }
 
 describe('a table of words', () => {
-  it('counts the words that a text has', slow, () => {
+  it('counts the words that a text has', slow, async () => {
     const plain = ['a', 'b', 'Z', 'ä', 'ж', '漢', ' ', '\n', '1', "'", ''];
     // Astral characters (two letters, one emoji), and surrogates that may or may not pair up.
     const marks = ['\u0301', '\u200d'];
     const unit = fc.constantFrom(...plain, ...marks, '𝐀', '𠀀', '😀', '\ud835', '\udc00');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit, maxLength: 200 }), (text) => {
         const expected: Record<string, number> = {};
         for (const { word } of findWords(text)) expected[word] = (expected[word] ?? 0) + 1;

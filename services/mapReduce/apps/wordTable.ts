@@ -58,7 +58,7 @@ export class WordTable {
   addAll(text: string): void {
     characterClasses ??= Uint8Array.from({ length: 0x3000 }, (_, code) => classOf(code));
     let carriedBytes = 0;
-    for (let offset = 0; offset < text.length; ) {
+    for (let offset = 0; offset < text.length;) {
       if (this.#scanBuffer.length < 2 * carriedBytes)
         this.#scanBuffer = withDoubledCapacity(this.#scanBuffer);
       const freeSpace = this.#scanBuffer.subarray(carriedBytes);

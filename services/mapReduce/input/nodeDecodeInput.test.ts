@@ -1,7 +1,6 @@
-import zlib, { gzipSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { needs } from '../../../testSupport/programs.js';
 import { slow } from '../../../testSupport/sampling.js';
 import { toPlainUtf8 } from './nodeDecodeInput.js';
 
@@ -83,19 +82,14 @@ describe('unsupported input', () => {
   });
 });
 
-const { zstdCompressSync } = zlib as { zstdCompressSync?: (text: Uint8Array | string) => Buffer };
-
-/** `npm test` must skip nothing on Node 20, which has no zstd. */
-const withZstd = { ...slow, ...needs({ name: 'Node 22.15', isInstalled: !!zstdCompressSync }) };
-
 describe.each([
-  ['gzip', gzipSync, {}],
-  ['zstd', zstdCompressSync, withZstd],
-] as const)('%s input', (format, compressOrNone, options) => {
-  const compress = (text: string): Buffer => compressOrNone!(text);
+  ['gzip', gzipSync],
+  ['zstd', zstdCompressSync],
+] as const)('%s input', (format, compressText) => {
+  const compress = (text: string): Buffer => compressText(text);
   const error = `f is not valid ${format}`;
 
-  it('is read to its last part, wherever the chunks end', { ...options, ...slow }, async () => {
+  it('is read to its last part, wherever the chunks end', slow, async () => {
     // Multiples of 16 KiB fill the decompressor's output buffer exactly.
     const length = fc.constantFrom(0, 1, 300, 16_384, 65_536, 300_000);
     const text = fc.tuple(fc.constantFrom('a', 'a few words\n'), length);
@@ -104,7 +98,7 @@ describe.each([
       { minLength: 1, maxLength: 4 },
     );
     await fc.assert(
-      fc.asyncProperty(parts, fc.constantFrom(1, 7, 65_536), async (texts, chunkBytes) => {
+      fc.property(parts, fc.constantFrom(1, 7, 65_536), async (texts, chunkBytes) => {
         const read = await textOf(Buffer.concat(texts.map(compress)), chunkBytes);
         return read === texts.join('');
       }),
@@ -112,7 +106,7 @@ describe.each([
     );
   });
 
-  it('fails wherever it is truncated', options, async () => {
+  it('fails wherever it is truncated', async () => {
     const first = compress('one\n');
     const bytes = join(first, compress('two\n'));
     for (let length = 4; length < bytes.length; length++) {
@@ -121,7 +115,7 @@ describe.each([
     }
   });
 
-  it('fails if other data follows', options, async () => {
+  it('fails if other data follows', async () => {
     for (const part of [compress('one\n'), compress(longLine.repeat(4))]) {
       for (const rest of ['x', 'garbage\n', '\0x', join('\0', part), join('\0'.repeat(9), part)]) {
         for (const chunkBytes of [1, part.length, 1_000]) {
@@ -135,8 +129,8 @@ describe.each([
 describe('a skippable zstd frame', () => {
   const skippable = join('P*M\x18\x02\0\0\0hi');
 
-  it('is ignored at the start, in the middle and at the end', withZstd, async () => {
-    const [a, b] = [zstdCompressSync!('a'), zstdCompressSync!('b')];
+  it('is ignored at the start, in the middle and at the end', async () => {
+    const [a, b] = [zstdCompressSync('a'), zstdCompressSync('b')];
     const bytes = join(skippable, a, '_*M\x18\0\0\0\0', b, skippable);
     for (const chunkBytes of [1, 5, 1_000]) expect(await textOf(bytes, chunkBytes)).toBe('ab');
     await expect(textOf(bytes.subarray(0, -1), 1_000)).rejects.toThrow('unexpected end of file');

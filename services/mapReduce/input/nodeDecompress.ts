@@ -2,9 +2,9 @@
  * Decompresses gzip and zstd, and fails unless the whole input was used.
  *
  * Node's decompressors can end early without an error. The gzip decompressor stops at a null byte
- * after a member. The zstd decompressor ignores trailing garbage; on Node 22 it also ignores
- * truncation, and all frames after the first in a chunk. So this module checks that every chunk is
- * consumed, and follows the structure of zstd frames itself.
+ * after a member. The zstd decompressor ignores trailing garbage, and a last frame that ends within
+ * its first four bytes. So this module checks that every chunk is consumed, and follows the
+ * structure of zstd frames itself.
  */
 import zlib from 'node:zlib';
 import { type Compression, zstdFrameType } from './nodeInputFormat.js';
@@ -20,7 +20,7 @@ export async function* decompress(
   compression: Compression,
   name: string,
 ): AsyncGenerator<Uint8Array> {
-  const stream = compression === 'gzip' ? zlib.createGunzip() : createZstd(name);
+  const stream = compression === 'gzip' ? zlib.createGunzip() : zlib.createZstdDecompress();
   const feedPromise = feedDecompressor(
     compression === 'gzip' ? input : splitAtZstdFrames(input),
     stream,
@@ -34,14 +34,6 @@ export async function* decompress(
     if (!(cause instanceof CorruptInput || /^(?:Z|ERR_Z)/u.test(code))) throw cause;
     throw new Error(`${name} is not valid ${compression}: ${message}`, { cause });
   }
-}
-
-/** Creates a zstd decompressor. Requires Node 22.15 or later. */
-function createZstd(name: string): zlib.Gunzip {
-  const { createZstdDecompress } = zlib as { createZstdDecompress?: () => zlib.Gunzip };
-  if (createZstdDecompress !== undefined) return createZstdDecompress();
-  const remedy = 'unpack it first, with unzstd';
-  throw new Error(`${name} is compressed, and Node ${process.version} cannot read zstd: ${remedy}`);
 }
 
 /** Feeds the input to a decompressor. If that stops early, only null bytes may remain. */
@@ -93,7 +85,7 @@ function* zstdFields(offset: number): Generator<Field, void, number> {
   const dictionaryIdBytes = [0, 1, 2, 4][descriptor & 3]!;
   const contentSizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >> 6]!;
   yield { length: windowBytes + dictionaryIdBytes + contentSizeBytes };
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const header = yield { length: 3, isNumber: true };
     const isRunLength = ((header >> 1) & 3) === 1;
     isLast = (header & 1) === 1;
@@ -111,7 +103,7 @@ async function* splitAtZstdFrames(input: Bytes): AsyncGenerator<Uint8Array> {
   let [fieldBytes, value] = [0, 0];
   for await (const chunk of input) {
     let from = 0;
-    for (let to = 0; to < chunk.length || fieldBytes === field.length; ) {
+    for (let to = 0; to < chunk.length || fieldBytes === field.length;) {
       if (fieldBytes < field.length) {
         const count = field.isNumber ? 1 : Math.min(field.length - fieldBytes, chunk.length - to);
         if (field.isNumber) value += chunk[to]! * 256 ** fieldBytes;

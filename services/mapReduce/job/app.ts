@@ -11,20 +11,14 @@
 
 /** An intermediate value. A value that JSON would alter, such as a `Set`, fails its task. */
 export type Json =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly Json[]
-  | { readonly [name: string]: Json };
+  string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
 /** Emits one intermediate key-value pair. */
 export type Emit<V extends Json> = (key: string, value: V) => void;
 
 /** Pairs that a map function returns instead of emitting them. */
 export type Pairs<V extends Json> =
-  | Iterable<readonly [string, V]>
-  | AsyncIterable<readonly [string, V]>;
+  Iterable<readonly [string, V]> | AsyncIterable<readonly [string, V]>;
 
 /**
  * The result of reduce: the text that follows the key and a separator on the output line. An empty
@@ -128,7 +122,7 @@ export function validateApp(candidate: unknown): string | undefined {
 
 /** Yields the lines of a text, without line terminators. */
 export function* linesOf(contents: string): Generator<string> {
-  for (let from = 0; from < contents.length; ) {
+  for (let from = 0; from < contents.length;) {
     const end = contents.indexOf('\n', from);
     const to = end < 0 ? contents.length : end;
     yield contents.slice(from, contents[to - 1] === '\r' && to > from ? to - 1 : to);

@@ -13,8 +13,8 @@ const byKey = (entry: KeyValues, other: KeyValues) => order(entry.key, other.key
 const run = fc.array(pair).map((pairs) => pairs.toSorted(byKey));
 
 describe('runs that are merged', () => {
-  it('equal a stable sort of all pairs', slow, () => {
-    fc.assert(
+  it('equal a stable sort of all pairs', slow, async () => {
+    await fc.assert(
       fc.property(fc.array(run), (runs) => {
         expect([...mergeRuns(runs, order)]).toEqual(runs.flat().toSorted(byKey));
       }),

@@ -66,7 +66,7 @@ export class RunFile {
     const bytes = Buffer.from(this.#pendingTexts.join(''));
     this.#pendingTexts = [];
     this.#pendingLength = 0;
-    for (let offset = 0; offset < bytes.length; )
+    for (let offset = 0; offset < bytes.length;)
       offset += writeSync(this.#descriptor, bytes, offset);
   }
 }

@@ -52,8 +52,8 @@ const chunks = bytes.chain((input) =>
 );
 
 describe('lines split from byte chunks', () => {
-  it('equal the lines of the decoded text, for any chunking', slow, () => {
-    fc.assert(
+  it('equal the lines of the decoded text, for any chunking', slow, async () => {
+    await fc.assert(
       fc.property(chunks, (chunkList) => {
         const input = Buffer.concat(chunkList);
         const lines = splitLines(chunkList);
@@ -63,8 +63,8 @@ describe('lines split from byte chunks', () => {
     );
   });
 
-  it('have the right start and end offsets', () => {
-    fc.assert(
+  it('have the right start and end offsets', async () => {
+    await fc.assert(
       fc.property(chunks, fc.nat(1_000), (chunkList, begin) => {
         const input = Buffer.concat(chunkList);
         const lines = splitLines(chunkList, { from: begin });

@@ -39,12 +39,12 @@ export function readRun(path: string): Generator<KeyValues> {
 export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   const buffer = retainForJit(new ReadBuffer(open()));
   try {
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = buffer.read();
       // Consume complete lines even at the end of the input, because the lines that follow a very
       // long line may still be in the buffer.
       const text = buffer.takeThroughLast(newlineByte);
-      for (let from = 0; from < text.length; ) {
+      for (let from = 0; from < text.length;) {
         const end = text.indexOf('\n', from);
         yield parsePairLine(text.slice(from, end));
         from = end + 1;
@@ -138,7 +138,7 @@ class ReadBuffer {
   }
 
   #consumeLine(onChunk: (part: Buffer) => void): void {
-    for (let length = 0; length < lineBytesMax; ) {
+    for (let length = 0; length < lineBytesMax;) {
       const end = this.#offsetAfterFirst(newlineByte);
       const to = end > 0 ? end : this.#length;
       onChunk(this.#bytes.subarray(0, to));

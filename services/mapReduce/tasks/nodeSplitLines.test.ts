@@ -46,7 +46,7 @@ const text = fc.string({
 describe('the lines of a split', () => {
   it('equal the lines of its contents, for any split size', slow, async () => {
     await fc.assert(
-      fc.asyncProperty(text, fc.integer({ min: 1, max: 12 }), async (all, splitBytes) => {
+      fc.property(text, fc.integer({ min: 1, max: 12 }), async (all, splitBytes) => {
         writeFileSync(name, all);
         for (const split of splitsOf(Buffer.byteLength(all), splitBytes)) {
           const contents = await readSplit({ name, ...split });

@@ -103,7 +103,7 @@ function findFirstLine(descriptor: number, { from, to }: Split): number | undefi
   if (from === 0) return 0;
   const chunk = Buffer.allocUnsafe(chunkBytes);
   // A line starts at `from` if the previous byte is a newline.
-  for (let position = from - 1; position < to - 1; ) {
+  for (let position = from - 1; position < to - 1;) {
     const length = Math.min(chunk.length, to - 1 - position);
     const count = readSync(descriptor, chunk, 0, length, position);
     if (count === 0) break;

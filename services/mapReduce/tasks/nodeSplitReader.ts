@@ -96,7 +96,7 @@ async function extendToLineEnd(
   name: string,
 ): Promise<Buffer<ArrayBuffer>> {
   const parts = [bytes];
-  for (let length = bytes.length; length - bytes.length < lineBytesMax; ) {
+  for (let length = bytes.length; length - bytes.length < lineBytesMax;) {
     const nextChunk = Buffer.allocUnsafe(lookaheadBytes);
     const filledBytes = await fillBuffer(file, nextChunk, readOffset + length);
     const end = nextChunk.subarray(0, filledBytes).indexOf(newlineByte) + 1;

@@ -28,11 +28,11 @@ function assertRoundTrip(chains: ValueChains, pairs: Pairs): void {
 }
 
 describe('chains of values', () => {
-  it('return all appended values in order', () => {
+  it('return all appended values in order', async () => {
     const text = fc.tuple(unicodeText, fc.nat(70)).map(([one, n]) => one.repeat(n));
     const pair = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.oneof(fc.jsonValue(), text));
     const chains = new ValueChains();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pair, { maxLength: 30 }), (pairs) => {
         chains.clear();
         assertRoundTrip(chains, pairs);

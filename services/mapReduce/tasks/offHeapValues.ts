@@ -68,7 +68,7 @@ export class ValueChains {
   /** Yields the values of a chain (one key's linked list) in order, in comma-separated batches. */
   *jsonBatches(chain: number): Generator<string> {
     const text = this.#batchBuilder;
-    for (let address = chain; ; ) {
+    for (let address = chain; ;) {
       const previousChunk = this.#chunkAt(address);
       address = previousChunk.words[address % chunkWords]!;
       const { words, bytes } = this.#chunkAt(address);

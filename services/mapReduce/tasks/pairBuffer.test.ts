@@ -84,10 +84,10 @@ describe('buffered pairs', () => {
   it.each([1, 10_000])(
     'survive for any keys and values, with %i bytes of memory',
     slow,
-    (bytesMax) => {
+    async (bytesMax) => {
       const item = fc.tuple(unicodeText, fc.jsonValue());
       const app = { ...plain, partition: (key: string) => key.length % 2 };
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(item, { maxLength: 20 }), (generated) => {
           const json = generated as readonly (readonly [string, Json])[];
           const { spills, last } = fillBuffer(app, json, bytesMax);

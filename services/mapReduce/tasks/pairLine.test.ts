@@ -5,9 +5,9 @@ import { unicodeText } from '../../../testSupport/unicodeText.js';
 import { keyOrder, outputLines, pairLine, parsePairLine, valuesOf } from './pairLine.js';
 
 describe('a pair as a line', () => {
-  it('round-trips for any key and values', slow, () => {
+  it('round-trips for any key and values', slow, async () => {
     const key = fc.oneof(unicodeText, fc.constantFrom('"', '"a"', '\ud800', ''));
-    fc.assert(
+    await fc.assert(
       fc.property(key, fc.array(fc.jsonValue(), { minLength: 1 }), (name, values) => {
         const entry = { key: name, values: JSON.stringify(values).slice(1, -1) };
         const line = pairLine(entry);

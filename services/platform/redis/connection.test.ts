@@ -99,7 +99,7 @@ describe('a connection', () => {
   it(
     'replies as if commands ran sequentially, whatever order the port completes them in',
     slow,
-    () => {
+    async () => {
       const key = fc.constantFrom('a', 'b');
       const command = fc.oneof(
         fc.tuple(fc.constant('SET'), key, fc.constantFrom('x', 'yy')),
@@ -112,7 +112,7 @@ describe('a connection', () => {
       const commands = fc.array(command, { maxLength: 40, size: 'max' });
       const numbers = fc.array(fc.nat(1000), { minLength: 1, maxLength: 60, size: 'max' });
       const limits = fc.constantFrom({}, { unansweredMax: 3 }, { unansweredBytesMax: 30 });
-      fc.assert(
+      await fc.assert(
         fc.property(commands, numbers, limits, (requests, order, chosenLimits) => {
           const sequential = testFrontEnd(localPort()).connect();
           const expected = requests.map((words) => sequential.send(...words)).join('');
@@ -224,7 +224,12 @@ describe('a connection', () => {
 
   it('divides the pending commands among deep pipelines, until these close', () => {
     let count = 0;
-    const { connect } = testFrontEnd({ ...localPort(), execute: () => void count++ });
+    const { connect } = testFrontEnd({
+      ...localPort(),
+      execute: () => {
+        count++;
+      },
+    });
     const flood = (length: number) => {
       const client = connect();
       count = 0;

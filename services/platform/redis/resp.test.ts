@@ -44,7 +44,7 @@ const binary = fc.uint8Array({ maxLength: 40 }).map((bytes) => latin1(bytes));
 const lengths = fc.array(fc.integer({ min: 1, max: 30 }));
 
 describe('RequestParser', () => {
-  it('parses the same requests however the stream is chunked', slow, () => {
+  it('parses the same requests however the stream is chunked', slow, async () => {
     const array = fc.array(binary, { minLength: 1, maxLength: 6 });
     const line = fc.array(fc.stringMatching(/^[a-z]{1,8}$/), { maxLength: 4 });
     const request = fc.oneof(
@@ -52,7 +52,7 @@ describe('RequestParser', () => {
       line.map((words) => ({ words, text: `${words.join(' ')}\r\n` })),
       fc.constantFrom('*0\r\n', '*-10\r\n', '\n').map((text) => ({ words: [] as string[], text })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(request, { maxLength: 20, size: 'max' }),
         lengths,
@@ -68,22 +68,26 @@ describe('RequestParser', () => {
     );
   });
 
-  it('gives the same result for any bytes however they are chunked, and never throws', slow, () => {
-    const alphabet = fc.constantFrom(...'*$-0123\r\n"\'aG \x00'.split(''));
-    const noise = fc.string({ unit: alphabet, maxLength: 60, size: 'max' });
-    fc.assert(
-      fc.property(noise, lengths, (text, chunkLengths) => {
-        const whole = parseText(text, { lineBytesMax: 12, bulkBytesMax: 20, argumentsMax: 5 });
-        const chunked = parse(chunksOf(latin1Bytes(text), chunkLengths), {
-          lineBytesMax: 12,
-          bulkBytesMax: 20,
-          argumentsMax: 5,
-        });
-        expect(chunked).toEqual(whole);
-      }),
-      { seed: 1, numRuns: 2000 },
-    );
-  });
+  it(
+    'gives the same result for any bytes however they are chunked, and never throws',
+    slow,
+    async () => {
+      const alphabet = fc.constantFrom(...'*$-0123\r\n"\'aG \x00'.split(''));
+      const noise = fc.string({ unit: alphabet, maxLength: 60, size: 'max' });
+      await fc.assert(
+        fc.property(noise, lengths, (text, chunkLengths) => {
+          const whole = parseText(text, { lineBytesMax: 12, bulkBytesMax: 20, argumentsMax: 5 });
+          const chunked = parse(chunksOf(latin1Bytes(text), chunkLengths), {
+            lineBytesMax: 12,
+            bulkBytesMax: 20,
+            argumentsMax: 5,
+          });
+          expect(chunked).toEqual(whole);
+        }),
+        { seed: 1, numRuns: 2000 },
+      );
+    },
+  );
 
   it('keeps the arguments of a request that crosses from one buffer into another', () => {
     const words = ['mset', ...Array.from({ length: 500 }, (_, n) => `word ${n}`)];

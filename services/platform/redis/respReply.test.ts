@@ -95,12 +95,12 @@ describe('ReplyWriter', () => {
     }
   });
 
-  it('never overwrites buffers that were taken, across slabs', slow, () => {
+  it('never overwrites buffers that were taken, across slabs', slow, async () => {
     const sizes = fc.array(fc.tuple(fc.integer({ min: 0, max: 40_000 }), fc.boolean()), {
       maxLength: 30,
       size: 'max',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (steps) => {
         const writer = new ReplyWriter();
         const taken: Uint8Array[] = [];
@@ -136,8 +136,8 @@ describe('ReplyWriter', () => {
     }
   });
 
-  it('writes any bytes as one reply', () => {
-    fc.assert(
+  it('writes any bytes as one reply', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => {
         expect(serialize(bytes, 3).endsWith('\r\n')).toBe(true);
       }),

@@ -10,7 +10,7 @@ export async function awaitCatchUp(
   catchUp: () => Promise<InstanceResult>,
 ): Promise<InstanceResult | undefined> {
   let latest: InstanceResult | undefined;
-  for (let before = Number.POSITIVE_INFINITY; backlog !== undefined && backlog < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; backlog !== undefined && backlog < before;) {
     before = backlog;
     latest = await catchUp().catch(() => latest);
     backlog = latest?.backlog;

@@ -25,7 +25,7 @@ export async function repairDeadLetters(
     if (!noDiscardUntilPattern.test(asError(error).message)) throw error;
     return { outcome: 'rejected', reason: noDiscardUntilReason };
   });
-  for (let before = Number.POSITIVE_INFINITY; (reply.remaining ?? before) < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; (reply.remaining ?? before) < before;) {
     before = reply.remaining!;
     reply = await execute({ ...unconditional, until: reply.until });
     if (reply.outcome === 'skipped' && reply.reason !== noDeadLettersReason)

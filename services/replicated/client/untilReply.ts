@@ -116,7 +116,7 @@ async function waitForClose(
 ): Promise<CallStatus> {
   // `createCluster` leaves a server that is cut off only when a watch is renewed.
   const keepOpen = !('servers' in connection);
-  for (let retryCount = 0, isWatch = true; ; ) {
+  for (let retryCount = 0, isWatch = true; ;) {
     signal.throwIfAborted();
     try {
       const status = isWatch

@@ -87,7 +87,7 @@ async function watchUntilEnd(
 ): Promise<InstanceView | undefined> {
   // `createCluster` leaves a server that is cut off only when a watch is renewed.
   const keepOpen = !('servers' in connection);
-  for (let after = from; ; ) {
+  for (let after = from; ;) {
     signal.throwIfAborted();
     const request: InstanceQuery = { ...query, watch: true, after, untilEnd: true };
     const response = (await connection.watch(request as never, {

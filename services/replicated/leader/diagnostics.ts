@@ -89,7 +89,10 @@ export class Diagnostics {
 
   reportAttempt({ address, activity, attempt, durationMs, failure }: EndedAttempt): void {
     this.#attemptDurations.record(durationMs);
-    if (failure === undefined) return void this.#attempts.succeeded++;
+    if (failure === undefined) {
+      this.#attempts.succeeded++;
+      return;
+    }
     const { thrown, message, retryInMs } = failure;
     this.#attempts[retryInMs === undefined ? 'failed' : 'retried']++;
     this.keepStack(address, message, thrown);

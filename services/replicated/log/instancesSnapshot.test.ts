@@ -77,9 +77,9 @@ function* splitIntoChunks(bytes: Uint8Array, size: number): Generator<Uint8Array
 }
 
 describe('a snapshot of instances', () => {
-  it('is byte-identical on a server that started from an earlier snapshot', slow, () => {
+  it('is byte-identical on a server that started from an earlier snapshot', slow, async () => {
     const steps = fc.array(step, { maxLength: 60, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(
         steps,
         fc.nat(60),
@@ -221,10 +221,10 @@ describe('a watcher', () => {
 });
 
 describe('LineReader', () => {
-  it('reads the same lines for any chunk boundaries', () => {
+  it('reads the same lines for any chunk boundaries', async () => {
     const line = fc.string({ unit: 'grapheme' }).filter((text) => !text.includes('\n'));
     const lengths = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line), lengths, (lines, cuts) => {
         const bytes = new TextEncoder().encode(lines.map((text) => `${text}\n`).join(''));
         const read: string[] = [];

@@ -38,7 +38,7 @@ export async function followShards<C>(
   const { connection, codec = jsonShardCodec as ShardCodec<C, unknown> } = options;
   const client = new RecipeClient(options);
   const { signal } = client;
-  for (let forwardedNumber = 0; ; ) {
+  for (let forwardedNumber = 0; ;) {
     signal?.throwIfAborted();
     try {
       const { latest: configuration } = (await controller.read({ signal })).context;

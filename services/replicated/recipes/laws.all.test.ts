@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type AnyStateMachine, assign } from 'xstate';
+import { sample } from '../../../properties/search/fastCheckRuns.js';
 import {
   type ShardsContext,
   shards,
@@ -27,7 +28,7 @@ function checkLogs(name: RecipeName, machine: AnyStateMachine): string[] {
   const timed = fc.record({ afterMs: fc.constantFrom(0, 20, 150, 600), event: events });
   const logs = fc.array(timed, { maxLength: 60, size: 'max' });
   let missed = Object.keys(law.watch().sometimes);
-  for (const log of fc.sample(logs, { seed: 1, numRuns: 60 })) {
+  for (const log of sample(logs, { seed: 1, numRuns: 60 })) {
     const [server, watch] = [replicate({ [name]: machine })('s1'), law.watch()];
     let at = beginningMs;
     for (const [n, { afterMs, event }] of log.entries()) {

@@ -102,7 +102,9 @@ export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
   const entries = async () =>
     (await logic.read()).context.entries as ReadonlyMap<string, MapEntry<V>>;
   const entry = async (key: string) => (await entries()).get(key);
-  const send = async (event: MapEvent) => void (await logic.execute(event));
+  const send = async (event: MapEvent) => {
+    await logic.execute(event);
+  };
   return {
     entries,
     entry,

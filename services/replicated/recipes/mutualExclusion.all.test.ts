@@ -82,7 +82,7 @@ describe('the holder of a lock', () => {
       fc.nat(99),
     );
     await fc.assert(
-      fc.asyncProperty(scenario, async ([programFaults, windows, seed]) => {
+      fc.property(scenario, async ([programFaults, windows, seed]) => {
         const cluster = new SimulatedClients({ lock }, { windows, seed });
         const contest = new Contest(cluster);
         const programs = [cluster.program(), cluster.program(), cluster.program()];

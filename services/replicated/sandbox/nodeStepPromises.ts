@@ -58,7 +58,9 @@ function onPromise(promise: Promise<unknown>, parent: Promise<unknown> | undefin
   if (owner === undefined || isAddingHandler) return;
   try {
     isAddingHandler = true;
-    const onSettled = (): void => void (pending!.unregister(promise) && onEnded());
+    const onSettled = (): void => {
+      if (pending!.unregister(promise)) onEnded();
+    };
     void Promise.prototype.then.call(promise, onSettled, (reason) => {
       onSettled();
       // As in Node, a handler counts if it is added before the microtasks end.

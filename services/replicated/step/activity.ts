@@ -94,8 +94,7 @@ export interface RetryOptions {
 }
 
 export type AnyConcurrency<I = any> =
-  | number
-  | { readonly key: (input: I) => string; readonly limit: number; readonly total?: number };
+  number | { readonly key: (input: I) => string; readonly limit: number; readonly total?: number };
 
 /** A rate limit. `I` is the input of the activity. */
 export interface RateOptions<I = any> {

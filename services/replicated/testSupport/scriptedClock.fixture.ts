@@ -16,7 +16,7 @@ export class ScriptedClock {
   async advance(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
     await flushPromises();
-    for (let nextMs = this.#virtual.nextMs; nextMs !== undefined && nextMs <= untilMs; ) {
+    for (let nextMs = this.#virtual.nextMs; nextMs !== undefined && nextMs <= untilMs;) {
       this.#virtual.step();
       await flushPromises();
       nextMs = this.#virtual.nextMs;

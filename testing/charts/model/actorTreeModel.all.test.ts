@@ -19,13 +19,23 @@ import { toChild } from './actorTreeModel.js';
 let sideEffects = 0;
 
 function orderMachine({ remindMs = 5_000, tellsParent = true } = {}) {
-  const charge = fromPromise(() => new Promise(() => void sideEffects++));
+  const charge = fromPromise(
+    () =>
+      new Promise(() => {
+        sideEffects++;
+      }),
+  );
   const payment = setup({ actors: { charge } }).createMachine({
     initial: 'waiting',
     states: {
       waiting: { on: { pay: 'charging' }, after: { [remindMs]: 'reminded' } },
       reminded: {
-        entry: [() => void sideEffects++, ...(tellsParent ? [sendParent({ type: 'late' })] : [])],
+        entry: [
+          () => {
+            sideEffects++;
+          },
+          ...(tellsParent ? [sendParent({ type: 'late' })] : []),
+        ],
         on: { pay: 'charging' },
       },
       charging: { invoke: { id: 'charge', src: 'charge', onDone: 'paid' } },

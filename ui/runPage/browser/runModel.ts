@@ -42,7 +42,7 @@ export class RunModel {
   /** Returns an event followed by its chain of causes, newest first. */
   causes(index: number, lengthMax: number): number[] {
     const chain = [index];
-    for (let current = index; chain.length < lengthMax; ) {
+    for (let current = index; chain.length < lengthMax;) {
       const cause = (this.run.events[current]?.cause ?? 0) - 1;
       if (cause < 0 || cause >= current) break;
       chain.push(cause);

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { scheduleText } from '../../../../sim/format/scheduleFormat.js';
 import type { Schedule } from '../../../../sim/schedule.js';
 import { drawn } from '../../../search/campaign.js';
+import { runProperty } from '../../../search/fastCheckRuns.js';
 import { faultAt, threeServerSchedule } from '../../../search/scheduleBuilders.js';
 import { allMutants } from '../../mutants/allMutants.js';
 import { provide } from '../../mutants/mutant.js';
@@ -82,14 +83,17 @@ it.each([
   ['Election Restriction', machineOf('B8')],
   ['Commits Need the Current Term', machineOf('B16')],
   ['Transfers End', provide({ guards: { isTransferOverdue: () => false } })],
-])('fast-check finds and shrinks a violation of %s, once the rule is removed', (name, machine) => {
-  const laws = ruleLaws.filter((law) => law.name === name);
-  const holds = (schedule: Schedule<number>, seed: number): boolean =>
-    playWithCallbacks({ schedule, seed }, { laws, machine }).violations[0]?.law !== name;
-  const property = fc.property(aimedRaftRuns, fc.noShrink(fc.nat()), holds);
-  const { counterexample, numShrinks } = fc.check(property, { seed: 1, numRuns: 2_000 });
-  expect(numShrinks).toBeGreaterThan(0);
-  const [schedule, seed] = counterexample!;
-  expect(holds(schedule, seed)).toBe(false);
-  expect(playWithCallbacks({ schedule, seed }, { laws }).violations).toEqual([]);
-});
+])(
+  'fast-check finds and shrinks a violation of %s, once the rule is removed',
+  async (name, machine) => {
+    const laws = ruleLaws.filter((law) => law.name === name);
+    const holds = (schedule: Schedule<number>, seed: number): boolean =>
+      playWithCallbacks({ schedule, seed }, { laws, machine }).violations[0]?.law !== name;
+    const property = fc.property(aimedRaftRuns, fc.noShrink(fc.nat()), holds);
+    const { counterexample, numShrinks } = await runProperty(property, { seed: 1, numRuns: 2_000 });
+    expect(numShrinks).toBeGreaterThan(0);
+    const [schedule, seed] = counterexample!;
+    expect(holds(schedule, seed)).toBe(false);
+    expect(playWithCallbacks({ schedule, seed }, { laws }).violations).toEqual([]);
+  },
+);

@@ -69,7 +69,10 @@ async function runLoad(seed: number, { load, followersMs }: Options) {
       monotonicMs: () => time.monotonicMs() + busyMs(),
       wallMs: () => time.wallMs(),
       schedule: (ms, run) => time.schedule(ms, run),
-      defer: (run) => void (busyMs() > 0 ? time.schedule(busyMs(), run) : time.defer(run)),
+      defer: (run) => {
+        if (busyMs() > 0) time.schedule(busyMs(), run);
+        else time.defer(run);
+      },
     };
     const apply = (state: number) => {
       busyUntilMs = clock.monotonicMs() + costsMs.get(server)!;

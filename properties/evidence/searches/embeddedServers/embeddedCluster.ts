@@ -125,7 +125,9 @@ export class EmbeddedCluster extends VirtualNode {
   callSoon<T>(server: LedgerServer, call: () => Promise<T>): Promise<T> {
     if (this.dice.oneIn(2)) return call();
     return new Promise((resolve) => {
-      const run = (): void => void (this.#waitingCalls.delete(run) && resolve(call()));
+      const run = (): void => {
+        if (this.#waitingCalls.delete(run)) resolve(call());
+      };
       this.#waitingCalls.set(run, server);
       this.clock.schedule(30, run);
     });
@@ -158,7 +160,9 @@ export class EmbeddedCluster extends VirtualNode {
       this.checkEqual('True Events', `the lead of ${id}`, { term, isTransferred }, expected);
       this.openHookCount++;
       listener();
-      return () => void this.openHookCount--;
+      return () => {
+        this.openHookCount--;
+      };
     };
     const transport = this.network.transport(id);
     transport.notices$.subscribe((notice) => {

@@ -107,7 +107,10 @@ class StaleRun extends VirtualNode {
     const clock: Clock = {
       ...time,
       monotonicMs: () => time.monotonicMs() + busyMs(),
-      defer: (run) => void (busyMs() > 0 ? time.schedule(busyMs(), run) : time.defer(run)),
+      defer: (run) => {
+        if (busyMs() > 0) time.schedule(busyMs(), run);
+        else time.defer(run);
+      },
     };
     const store = this.#stores.get(id) ?? memoryStore({ defer: (run) => time.defer(run) });
     const random = serverRandom(this.dice.between(0, 2 ** 30), 0);

@@ -24,7 +24,9 @@ function ruleLaw(name: string, sentence: string, createCheck: () => StepCheck): 
     watch() {
       const checks = new Map<ServerId, StepCheck>();
       const sometimes = { [situation]: 0 };
-      const applies = (): void => void sometimes[situation]!++;
+      const applies = (): void => {
+        sometimes[situation]!++;
+      };
       const onStep = (id: ServerId, step: ServerStep): string | undefined => {
         if (!checks.has(id)) checks.set(id, createCheck());
         const problem = checks.get(id)!(step, applies);

@@ -18,7 +18,7 @@ const quotedEscapes: Readonly<Record<string, string>> = { '\r': '\\r', '\0': '\\
 export function format(args: Value[]): string {
   const template = stringAt(args, 0);
   const output = new StringBuilder();
-  for (let offset = 0, index = 0; ; ) {
+  for (let offset = 0, index = 0; ;) {
     const percent = template.indexOf('%', offset);
     output.add(template.slice(offset, percent < 0 ? undefined : percent));
     if (percent < 0) return output.build();

@@ -137,7 +137,7 @@ export class JsonDecoder {
   #string(): string {
     const { text } = this;
     let output: StringBuilder | undefined;
-    for (this.#offset++; ; ) {
+    for (this.#offset++; ;) {
       const part = text.slice(this.#offset, this.#endOf(plainText));
       this.#offset += part.length;
       allocateString(part.length);

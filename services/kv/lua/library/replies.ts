@@ -55,7 +55,7 @@ export function toValue(version: RespVersion, bytes: Reply, start = 0, end = byt
     return scalar(version, type, latin1(bytes, start + 1, end));
   }
   const items: Value[] = [];
-  for (const reader = new FieldReader(bytes, start + 1); reader.offset < end; ) {
+  for (const reader = new FieldReader(bytes, start + 1); reader.offset < end;) {
     reader.next();
     items.push(toValue(version, bytes, reader.start, reader.end));
   }
@@ -67,7 +67,7 @@ export function* toValueInSteps(version: RespVersion, reply: Reply): Steps<Value
   if (!aggregateTypes.has(reply[0]!)) return toValue(version, reply);
   charge(valueSteps);
   const items: Value[] = [];
-  for (const reader = new FieldReader(reply, 1); reader.hasMore; ) {
+  for (const reader = new FieldReader(reply, 1); reader.hasMore;) {
     reader.next();
     items.push(toValue(version, reply, reader.start, reader.end));
     if (isPauseDue()) yield;

@@ -80,7 +80,7 @@ function char(args: Value[]): string {
 /** Searches for plain text. JavaScript's own search is unmetered, and may take quadratic time. */
 function findText(subject: string, text: string, start: number): number {
   if (text === '') return start;
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const candidate = subject.indexOf(text[0]!, from);
     charge(4 + (((candidate < 0 ? subject.length : candidate) - from) >> 5));
     if (candidate < 0) return -1;
@@ -134,7 +134,7 @@ function gmatch(args: Value[]): Results {
 /** Expands a replacement template: `%0` becomes the match, and `%1` to `%9` its captures. */
 function expand(template: string, capture: (digit: number) => Value): string {
   const output = new StringBuilder();
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const percent = template.indexOf('%', offset);
     output.add(template.slice(offset, percent < 0 ? undefined : percent));
     if (percent < 0) return output.build();
@@ -168,7 +168,7 @@ function* gsub(args: Value[]): Steps<Results> {
   const output = new StringBuilder();
   let copiedEnd = 0;
   let count = 0;
-  for (let start = 0; count < countMax && start <= (isAnchored ? 0 : subject.length); ) {
+  for (let start = 0; count < countMax && start <= (isAnchored ? 0 : subject.length);) {
     const end = matcher.matchAt(start);
     const value = end < 0 ? undefined : replacement(start, end);
     if (end >= 0) count++;

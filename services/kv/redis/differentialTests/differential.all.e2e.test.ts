@@ -99,7 +99,7 @@ describe('the Redis front end and redis-server 7.0', needs(redis70), () => {
   it('agree on random sequences of all data commands', async () => {
     let comparedCount = 0;
     const succeeded = new Set<string>();
-    const property = fc.asyncProperty(fc.constantFrom('2', '3'), sequences, async (resp, steps) => {
+    const property = fc.property(fc.constantFrom('2', '3'), sequences, async (resp, steps) => {
       const commands = [...steps.flat(), readEverything];
       const setup = [['reset'], ['hello', resp], ['flushall'], ['script', 'flush']];
       const all = [...setup, ...commands];

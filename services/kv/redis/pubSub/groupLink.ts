@@ -141,7 +141,9 @@ export class GroupLink {
 
   #poll(after: FeedPosition): void {
     const { group, id, groupLogs, clock } = this.#options;
-    const unlessSuperseded = (run: () => void) => () => void (this.#position === after && run());
+    const unlessSuperseded = (run: () => void) => () => {
+      if (this.#position === after) run();
+    };
     this.#position = after;
     // Defer the response. A local group may respond synchronously, which could starve socket I/O.
     groupLogs.watch(group, encodePoll({ id, after }), (outcome) =>

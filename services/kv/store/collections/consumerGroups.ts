@@ -132,7 +132,7 @@ export class ConsumerGroup {
   /** Yields the consumers by name. */
   *consumers(): Generator<Consumer> {
     const [from, to] = this.#ranksOf(this.#key(tag.consumer));
-    for (const cursor = this.#sequence.from(from); cursor.next() && cursor.rank < to; ) {
+    for (const cursor = this.#sequence.from(from); cursor.next() && cursor.rank < to;) {
       const { bytes, start, end } = cursor;
       const name = decodeName(bytes, start + this.#keyBytes, end - 2 * numberBytes);
       yield decodeConsumer(name, cursor);
@@ -171,7 +171,7 @@ export class ConsumerGroup {
   *pendingFrom(first: StreamId, consumer?: string): Generator<PendingEntry> {
     const [, to] = this.#ranksOf(this.#pendingKey(consumer));
     const from = this.#sequence.countBefore(withId(this.#pendingKey(consumer), first));
-    for (const cursor = this.#sequence.from(from); cursor.next() && cursor.rank < to; ) {
+    for (const cursor = this.#sequence.from(from); cursor.next() && cursor.rank < to;) {
       const { bytes, start, end } = cursor;
       const idOffset = start + this.#keyBytes;
       yield consumer === undefined

@@ -89,7 +89,7 @@ export class MemberTable {
   #find(key: ByteSpan): number {
     const { sequence } = this;
     if (!this.isSmall) return findSorted(sequence, key);
-    for (const cursor = sequence.from(0); cursor.next(); )
+    for (const cursor = sequence.from(0); cursor.next();)
       if (startsWith(cursor, key)) return cursor.rank;
     return ~sequence.size;
   }
@@ -97,7 +97,7 @@ export class MemberTable {
   #sort(): void {
     const { sequence } = this;
     const entries: ByteSpan[] = [];
-    for (const cursor = sequence.from(0); cursor.next(); )
+    for (const cursor = sequence.from(0); cursor.next();)
       entries.push({ bytes: cursor.bytes, start: cursor.start, end: cursor.end });
     entries.sort(({ bytes, start, end }, other) => compareBytes(bytes, start, end, other));
     // `entries` stay valid, because removing all entries leaves their buffers unchanged.

@@ -38,8 +38,8 @@ const change = fc.oneof(
   fc.record({ kind: fc.constantFrom('generation', 'copy', 'repack', 'borrow') }),
 );
 
-it('behaves like an array, and leaves older versions and copies unchanged', slow, () => {
-  fc.assert(
+it('behaves like an array, and leaves older versions and copies unchanged', slow, async () => {
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 15, maxLength: 40 }), (changes) => {
       let sequence = new Sequence(0);
       let model: string[] = [];

@@ -222,7 +222,7 @@ export class Sequence {
 
   /** Appends a copy of length-prefixed entries. Throws `MalformedDataError`. */
   appendPacked({ bytes, start: first, end: last }: ByteSpan): void {
-    for (let start = first; start < last; ) {
+    for (let start = first; start < last;) {
       let end = fieldEnd(bytes, start);
       let size = 1;
       for (; end < last && fieldEnd(bytes, end) - start <= blockBytesMax; size++)
@@ -241,7 +241,7 @@ export class Sequence {
   packedRuns(rank: number, bytesMin: number): { runs: ByteSpan[]; nextRank: number } {
     const runs: ByteSpan[] = [];
     let nextRank = rank;
-    for (let missingBytes = bytesMin; missingBytes > 0 && nextRank < this.size; ) {
+    for (let missingBytes = bytesMin; missingBytes > 0 && nextRank < this.size;) {
       const { block, index } = locate(this.#root, nextRank);
       const start = block.offsetOf(index);
       let end = start;

@@ -54,7 +54,7 @@ export class SortedSet {
       const rank = findSorted(sequence, indexKey(member));
       return rank < 0 ? undefined : scoreOfIndexEntry(sequence.at(rank));
     }
-    for (const cursor = sequence.from(0); cursor.next(); )
+    for (const cursor = sequence.from(0); cursor.next();)
       if (areSpansEqual(memberOf(cursor), member)) return scoreOf(cursor);
     return undefined;
   }
@@ -79,7 +79,7 @@ export class SortedSet {
   /** Like `countBelow`, but compares member names. The members must be in lexicographic order. */
   countBelowMember(member: ByteSpan, includesEqual: boolean): number {
     let low = 0;
-    for (let high = this.size; low < high; ) {
+    for (let high = this.size; low < high;) {
       const middle = (low + high) >>> 1;
       const { bytes, start, end } = memberOf(this.at(middle));
       chargeScan(Math.min(end - start, member.end - member.start));

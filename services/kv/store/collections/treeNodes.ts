@@ -103,7 +103,7 @@ export class Block {
     // at regular distances, and then bisects the last of them.
     let low = 0;
     let lowOffset = this.start;
-    for (let high = this.size; low < high; ) {
+    for (let high = this.size; low < high;) {
       const middle = Math.min(low + searchDistance, (low + high) >>> 1);
       const offset = skipFields(bytes, lowOffset, middle - low);
       const end = fieldEnd(bytes, offset);
@@ -272,7 +272,7 @@ export class Branch {
     const { children, prefixes } = this;
     const prefix = prefixOf(key.bytes, key.start, key.end);
     let low = 0;
-    for (let high = children.length - 1; low < high; ) {
+    for (let high = children.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1;
       const first = prefixes[middle]!;
       if (first < prefix || (first === prefix && children[middle]!.startsBefore(key))) low = middle;

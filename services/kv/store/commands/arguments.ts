@@ -32,7 +32,7 @@ export class Arguments implements Request {
   /** Parses length-prefixed arguments, and omits the last `skippedCount`. Throws if malformed. */
   static fromFields(bytes: Uint8Array, offset: number, skippedCount = 0): Arguments {
     const [starts, ends] = [[0], [0]];
-    for (const reader = new FieldReader(bytes, offset); reader.hasMore; ) {
+    for (const reader = new FieldReader(bytes, offset); reader.hasMore;) {
       reader.next();
       starts.push(reader.start);
       ends.push(reader.end);

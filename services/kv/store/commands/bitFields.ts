@@ -52,7 +52,7 @@ function parseField(args: Arguments, index: number): Field {
 function* parseOperations(args: Arguments): Steps<FieldOperation[]> {
   const operations: FieldOperation[] = [];
   let overflow = 'wrap';
-  for (let index = 2; index < args.count; ) {
+  for (let index = 2; index < args.count;) {
     const name = args.keyword(index);
     const next = index + 1 + (argumentCounts.get(name) ?? Infinity);
     if (next > args.count) fail(syntaxError);

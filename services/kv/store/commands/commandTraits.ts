@@ -46,7 +46,7 @@ export function nestedCommandReader(container: Uint8Array): CommandReader {
 
 /** Whether `test` holds for the opcode of any command in a transaction or batch. */
 function hasNestedOpcode(container: Uint8Array, test: (opcode: number) => boolean): boolean {
-  for (const reader = nestedCommandReader(container); reader.hasMore; ) {
+  for (const reader = nestedCommandReader(container); reader.hasMore;) {
     reader.next();
     if (test(reader.start < reader.end ? container[reader.start]! : 0)) return true;
   }
@@ -148,7 +148,7 @@ export function scriptIdOf(command: Uint8Array): number | undefined {
 const firstScriptIdOf = (command: Uint8Array): number | undefined =>
   unlessMalformed(undefined, () => {
     if (!isContainer(command[0]!)) return hashOfScript(command);
-    for (const reader = nestedCommandReader(command); reader.hasMore; ) {
+    for (const reader = nestedCommandReader(command); reader.hasMore;) {
       reader.next();
       if (reader.start < reader.end && isScriptOpcode(command[reader.start]!))
         return hashOfScript(command.subarray(reader.start, reader.end));

@@ -31,12 +31,12 @@ describe('a scan', () => {
   it(
     'returns each key that exists throughout exactly once, whichever server responds',
     slow,
-    () => {
+    async () => {
       // Keys with the same tag share a slot, so their hashes sometimes collide.
       const key = fc.tuple(fc.constantFrom('', '{a}', '{b}'), fc.nat(3000)).map((k) => k.join(''));
       const stableKeysArbitrary = fc.uniqueArray(key, { maxLength: 1500, size: 'max' });
       const transientKeysArbitrary = fc.array(key, { maxLength: 300, size: 'max' });
-      fc.assert(
+      await fc.assert(
         fc.property(
           stableKeysArbitrary,
           transientKeysArbitrary,

@@ -97,7 +97,7 @@ function* findMatches(first: Uint8Array, second: Uint8Array): Steps<Match[]> {
   charge((keysPerStep * cellsPerWork - cellsUntilPause) >>> 1);
   const matches: Match[] = [];
   let match: Match | undefined;
-  for (let i = first.length, j = second.length; lengths[i * width + j]! > 0; ) {
+  for (let i = first.length, j = second.length; lengths[i * width + j]! > 0;) {
     charge(1);
     if (first[i - 1] === second[j - 1]) {
       if (match === undefined) matches.push((match = { firstStart: 0, secondStart: 0, length: 0 }));

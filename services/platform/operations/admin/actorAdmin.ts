@@ -106,13 +106,7 @@ export interface WorkerSummary {
 
 /** What an attempt waits for before it begins. */
 export type ActivityWait =
-  | 'turn'
-  | 'worker'
-  | 'code'
-  | 'slot'
-  | 'isolation'
-  | 'acceptance'
-  | 'rate';
+  'turn' | 'worker' | 'code' | 'slot' | 'isolation' | 'acceptance' | 'rate';
 
 /** The invocations of one activity that wait for the same thing. */
 export interface WaitingActivities {
@@ -385,8 +379,7 @@ export interface ActorAdmin {
 
 /** @internal A `cursor` continues to wait for an erasure. */
 export type EraseRequest =
-  | { readonly machine: string; readonly keys: readonly string[] }
-  | { readonly cursor: string };
+  { readonly machine: string; readonly keys: readonly string[] } | { readonly cursor: string };
 
 /** @internal */
 export interface EraseResult {

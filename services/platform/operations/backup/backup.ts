@@ -23,8 +23,7 @@ export interface BackupConnection {
 
 /** What to back up: a connection to one group, or connections to all groups by group name. */
 export type BackupSource =
-  | BackupConnection
-  | { readonly groups: Readonly<Record<string, BackupConnection>> };
+  BackupConnection | { readonly groups: Readonly<Record<string, BackupConnection>> };
 
 export interface BackupOptions {
   /** How long to try to capture a consistent state, in ms. Default: 10,000. */

@@ -10,8 +10,8 @@ import {
 } from './fields.js';
 
 describe('fields and varints', () => {
-  it('round-trip any byte strings', () => {
-    fc.assert(
+  it('round-trip any byte strings', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (fields) => {
         const size = fields.reduce((sum, field) => sum + fieldSize(field.length), 0);
         const bytes = new Uint8Array(size);
@@ -26,14 +26,14 @@ describe('fields and varints', () => {
     );
   });
 
-  it('round-trip any non-negative safe integer', () => {
+  it('round-trip any non-negative safe integer', async () => {
     const check = (value: number) => {
       const bytes = new Uint8Array(varintSize(value));
       expect(putVarint(bytes, 0, value)).toBe(bytes.length);
       expect(new FieldReader(bytes).varint()).toBe(value);
     };
     [0, 127, 128, 2 ** 31, 2 ** 32, Number.MAX_SAFE_INTEGER].forEach(check);
-    fc.assert(fc.property(fc.maxSafeNat(), check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(fc.maxSafeNat(), check), { seed: 1, numRuns: 500 });
   });
 
   it('reject a length that exceeds the buffer', () => {
@@ -47,8 +47,8 @@ describe('fields and varints', () => {
     );
   });
 
-  it('are never read past the end of the buffer', () => {
-    fc.assert(
+  it('are never read past the end of the buffer', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         const reader = new FieldReader(bytes);
         try {

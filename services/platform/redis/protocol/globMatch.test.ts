@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../../actors/applying/slicing.js';
+import { sample } from '../../../../properties/search/fastCheckRuns.js';
 import { slow } from '../../../../testSupport/sampling.js';
 import { filterByGlobs, Glob, mayBeSlowGlob } from './globMatch.js';
 import { workMeter } from './workMeter.js';
@@ -60,7 +61,7 @@ describe('Glob', () => {
   it('agrees with a regular expression, also if it pauses at every position', slow, () => {
     const part = fc.constantFrom(...parts, ...parts.slice(0, 3), ...parts.slice(0, 3));
     const text = fc.string({ unit: fc.constantFrom('a', 'a', 'b', '*'), maxLength: 9 });
-    const cases = fc.sample(fc.tuple(fc.array(part, { maxLength: 7 }), text), {
+    const cases = sample(fc.tuple(fc.array(part, { maxLength: 7 }), text), {
       seed: 1,
       numRuns: 5_000,
     });

@@ -13,12 +13,12 @@ describe('IncomingBytes', () => {
     expect(incoming.end).toBe(1);
   });
 
-  it('keeps unread bytes in order, for any chunks and read positions', slow, () => {
+  it('keeps unread bytes in order, for any chunks and read positions', slow, async () => {
     const steps = fc.array(fc.tuple(fc.uint8Array({ maxLength: 20 }), fc.nat(30)), {
       maxLength: 40,
       size: 'max',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (chunks) => {
         const incoming = new IncomingBytes();
         let expected: number[] = [];

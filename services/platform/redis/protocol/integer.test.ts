@@ -7,12 +7,12 @@ const parse = (text: string) => parseInteger(latin1Bytes(text));
 const anyInteger = fc.bigInt({ min: integerMin, max: integerMax });
 
 describe('parseInteger', () => {
-  it('parses every 64-bit integer exactly', () => {
+  it('parses every 64-bit integer exactly', async () => {
     const check = (value: bigint) => {
       expect(BigInt(parse(String(value))!)).toBe(value);
     };
     [0n, -1n, 2n ** 53n, 999_999_999_999_999n, integerMax, integerMin].forEach(check);
-    fc.assert(fc.property(anyInteger, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(anyInteger, check), { seed: 1, numRuns: 500 });
   });
 
   it('returns a number within the safe range of a double, and a bigint beyond', () => {
@@ -42,8 +42,8 @@ describe('parseInteger', () => {
 });
 
 describe('addIntegers', () => {
-  it('adds exactly, or reports 64-bit overflow', () => {
-    fc.assert(
+  it('adds exactly, or reports 64-bit overflow', async () => {
+    await fc.assert(
       fc.property(anyInteger, anyInteger, (left, right) => {
         const [a, b] = [parse(String(left))!, parse(String(right))!];
         const exact = left + right;

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from './latin1.js';
 
 describe('latin1', () => {
-  it('round-trips any bytes', () => {
-    fc.assert(
+  it('round-trips any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 70 }), (bytes) => {
         expect(latin1Bytes(latin1(bytes))).toEqual(bytes);
       }),

@@ -21,7 +21,7 @@ function commandsIn(command: Uint8Array): string[] {
   return commands;
 }
 
-it('keeps the commands of interleaved encoders separate', () => {
+it('keeps the commands of interleaved encoders separate', async () => {
   const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const builders = [0, 1, 2].map(() => ({
       bytes: new TransactionEncoder(),
@@ -36,5 +36,5 @@ it('keeps the commands of interleaved encoders separate', () => {
     }
     for (const { command, added } of encoded) expect(commandsIn(command)).toEqual(added);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -72,7 +72,8 @@ function run(request: PlanRequest, { report, plan = () => json({ number: 2 }) }:
     const reply = name === 'PLAN' ? plan(planCount++) : current && json(current);
     clock.schedule(1, () => done(reply ?? silent));
   });
-  void new ShardsProcedure(request, { client, clock, slotCount: 16_384 }, (outcome) =>
+  // oxlint-disable-next-line no-new
+  new ShardsProcedure(request, { client, clock, slotCount: 16_384 }, (outcome) =>
     outcomes.push(outcome),
   );
   for (let step = 0; step < 3_000 && clock.timers > 0; step++) clock.advance(100);

@@ -36,7 +36,7 @@ function play({ count, steps }: typeof histories extends fc.Arbitrary<infer T> ?
 }
 
 describe('a shard assignment', () => {
-  it('is even, complete and sorted, and moves the fewest shards', slow, () => {
+  it('is even, complete and sorted, and moves the fewest shards', slow, async () => {
     const check = (history: Parameters<typeof play>[0], present: readonly string[]) => {
       const { count } = history;
       const before = owners(play(history), count);
@@ -54,7 +54,7 @@ describe('a shard assignment', () => {
       const moved = after.filter((group, shard) => group !== before[shard]).length;
       expect(moved).toBe(fewestMoves(before, present, count));
     };
-    fc.assert(fc.property(histories, groups, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(histories, groups, check), { seed: 1, numRuns: 500 });
   });
 
   it('gives a third group exactly a third of the shards', () => {

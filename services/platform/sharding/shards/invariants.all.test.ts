@@ -40,7 +40,7 @@ const request = fc.oneof(
   step.map((command) => jsonTransactionCodec.order(command as never)),
 );
 
-it('no control command of a client violates an invariant, in any order', () => {
+it('no control command of a client violates an invariant, in any order', async () => {
   const earlier = latestViolation();
   const verdicts = new Set<unknown>();
   const neighbours = { execute: () => new Promise(() => {}) };
@@ -57,6 +57,6 @@ it('no control command of a client violates an invariant, in any order', () => {
     expect(latestViolation()).toBe(earlier);
   };
   const requests = fc.array(request, { minLength: 20, maxLength: 40 });
-  fc.assert(fc.property(fc.boolean(), requests, run), { seed: 1, numRuns: 300 });
+  await fc.assert(fc.property(fc.boolean(), requests, run), { seed: 1, numRuns: 300 });
   expect([...verdicts]).toEqual(expect.arrayContaining(['begun', 'taken', 'held', 'decided']));
 });

@@ -19,7 +19,7 @@ const table = fc.array(bytes, { maxLength: 3 }).map(
   }),
 );
 
-it('restores a snapshot split at any offsets, with staged chunks or without metadata', () => {
+it('restores a snapshot split at any offsets, with staged chunks or without metadata', async () => {
   const run = fc.property(fc.option(table), bytes, fc.integer({ min: 1, max: 50 }), (...args) => {
     const [packed, state, chunkBytes] = args;
     const snapshot = Buffer.concat([...withMetadata(packed ?? undefined, [state])]);
@@ -34,7 +34,7 @@ it('restores a snapshot split at any offsets, with staged chunks or without meta
     restoring.finish();
     expect(restored).toEqual([Buffer.from(state), packed ?? undefined]);
   });
-  fc.assert(run, { seed: 1, numRuns: 300 });
+  await fc.assert(run, { seed: 1, numRuns: 300 });
 });
 
 it.each([

@@ -68,8 +68,7 @@ export type TransactionCommand<C, R> =
 
 /** A participant's response, or a delivery failure. `notDone`: the command had no effect. */
 export type ParticipantResponse<R> =
-  | ParticipantResult<R>
-  | { readonly verdict: FailureType; readonly reason: string };
+  ParticipantResult<R> | { readonly verdict: FailureType; readonly reason: string };
 
 export type CommandResult<R> = { readonly result: R } | { readonly error: string };
 

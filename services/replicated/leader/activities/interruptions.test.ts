@@ -58,7 +58,13 @@ describe('an activity whose leaders keep dying at feature level 5', () => {
 
 it('transfers of leadership do not count as interruptions', slow, async () => {
   let attemptCount = 0;
-  const src = activity(() => new Promise(() => void attemptCount++), { interruptionsMax: 3 });
+  const src = activity(
+    () =>
+      new Promise(() => {
+        attemptCount++;
+      }),
+    { interruptionsMax: 3 },
+  );
   const machines = replicate({ m: createMachine({ invoke: { src } }) });
   const cluster = await createCluster({ servers: 3, stateMachine: machines });
   onTestFinished(() => cluster.stop());

@@ -119,7 +119,7 @@ function dump(source: InstanceViews, firstPage: number): InstanceDump {
   const lines: string[] = [];
   const parked: Record<string, unknown> = {};
   let page: number | undefined = firstPage;
-  for (let length = 0; page !== undefined && length < dumpLengthMax; ) {
+  for (let length = 0; page !== undefined && length < dumpLengthMax;) {
     const { instances, next } = store.table.pagesFrom(page, 1);
     for (const instance of instances) {
       length += lines[lines.push(instanceLine(instance)) - 1]!.length;

@@ -9,8 +9,7 @@ import type { LinkOutcome } from '../../step/messages/links.js';
 
 /** What the receiver has made of an ask: the reply of its step, or why it has taken no step. */
 export type Answer =
-  | { readonly replyJson: string | undefined }
-  | { readonly reason: string; readonly error?: string };
+  { readonly replyJson: string | undefined } | { readonly reason: string; readonly error?: string };
 
 /** Returns the outcome that ends the link of an ask. */
 export function answerTo(ask: Message, answer: Answer, catalog: Catalog): Message {

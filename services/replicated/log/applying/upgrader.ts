@@ -208,7 +208,7 @@ export class Upgrader {
   sweep(): void {
     if (!this.isAdapting) return;
     const store = this.host.getStore();
-    for (let count = 0; this.host.position.nextPage !== undefined; ) {
+    for (let count = 0; this.host.position.nextPage !== undefined;) {
       const { instances, next } = store.table.pagesFrom(this.host.position.nextPage, 1);
       const outdated = instances.filter((instance) => this.#isOutdated(instance));
       const servedInstances = outdated.filter(({ address }) => store.isServed(address));

@@ -94,7 +94,7 @@ export class Speculation {
   ): void {
     const { log, codeVersions, view } = this.#host;
     const work = (): void => {
-      for (let record: SpeculatedEntry | undefined = first; record !== undefined; ) {
+      for (let record: SpeculatedEntry | undefined = first; record !== undefined;) {
         const { entry, calls } = record;
         const applied = { index: entry.index, term: entry.term, at: entry.stampMs, random };
         for (const command of calls.commands) {

@@ -93,7 +93,7 @@ it('a destination reads the ids as they arrive, with the same result as after a 
       outcomes: [],
     });
   const chunks: Uint8Array[] = [];
-  for (let from: Uint8Array | undefined; chunks.length === 0 || from !== undefined; ) {
+  for (let from: Uint8Array | undefined; chunks.length === 0 || from !== undefined;) {
     const { piece, next } = source.give({ first: 0, last: 255 }, from, 1_000);
     chunks.push(piece);
     from = next;

@@ -77,7 +77,7 @@ export class LazyState implements LazySource {
   /** Lazy items that are still neighbours are copied together. */
   #stringifyItems(items: readonly unknown[]): string[] {
     const parts: string[] = [];
-    for (let index = 0; index < items.length; ) {
+    for (let index = 0; index < items.length;) {
       const item = items[index++];
       if (!(item instanceof LazyValue)) {
         parts.push(this.stringify(item));

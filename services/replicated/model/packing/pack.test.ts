@@ -53,8 +53,8 @@ const values = fc.letrec<{ value: unknown }>((tie) => ({
 })).value;
 
 describe('packing', () => {
-  it('round-trips every supported value', slow, () => {
-    fc.assert(
+  it('round-trips every supported value', slow, async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         expect(throughJson(value)).toStrictEqual(value);
       }),
@@ -62,8 +62,8 @@ describe('packing', () => {
     );
   });
 
-  it('produces the same text after a round trip', slow, () => {
-    fc.assert(
+  it('produces the same text after a round trip', slow, async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const text = JSON.stringify(pack(value, 'context'));
         expect(JSON.stringify(pack(unpack(JSON.parse(text), ''), ''))).toBe(text);
@@ -148,8 +148,8 @@ describe('unpacking', () => {
 });
 
 describe('base64', () => {
-  it('matches Buffer in both directions', () => {
-    fc.assert(
+  it('matches Buffer in both directions', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 4_000, size: 'max' }), (bytes) => {
         const text = encodeBase64(bytes);
         expect(text).toBe(Buffer.from(bytes).toString('base64'));

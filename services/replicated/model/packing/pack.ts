@@ -36,12 +36,7 @@ import { asBuffer, isBuffer } from './platformBuffer.js';
 
 /** A JSON value. */
 export type Packed =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Packed[]
-  | { readonly [name: string]: Packed };
+  null | boolean | number | string | readonly Packed[] | { readonly [name: string]: Packed };
 
 export function copyJson<T>(json: T): T {
   return JSON.parse(JSON.stringify(json)) as T;

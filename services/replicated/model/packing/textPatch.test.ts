@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { slow } from '../../../../testSupport/sampling.js';
 import { applyPatch, createPatch } from './textPatch.js';
 
-it('a patch turns one text into the other, and divides no surrogate pair', slow, () => {
+it('a patch turns one text into the other, and divides no surrogate pair', slow, async () => {
   const block = fc.string({
     unit: fc.constantFrom('a', 'b', '😀', '😁', '🐀'),
     maxLength: 90,
@@ -11,13 +11,13 @@ it('a patch turns one text into the other, and divides no surrogate pair', slow,
   });
   const picks = fc.array(fc.nat(5), { maxLength: 40, size: 'max' });
   const blocks = fc.array(block, { minLength: 6, maxLength: 6 });
-  const property = fc.property(blocks, picks, picks, (parts, ...lists) => {
-    const [before, after] = lists.map((list) => list.map((n) => parts[n]).join(''));
+  const property = fc.property(blocks, picks, picks, (parts, first, second) => {
+    const [before, after] = [first, second].map((list) => list.map((n) => parts[n]).join(''));
     const json = JSON.stringify(createPatch(before!, after!));
     expect(json).not.toContain('\\ud');
     expect(applyPatch(before!, JSON.parse(json))).toBe(after);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 const item = (n: number) => ({

@@ -506,7 +506,7 @@ function wordHashOf(text: StateText): string {
   const source = typeof text === 'string' ? text : text.transientUtf8();
   let low = 0x811c9dc5 | 0;
   let high = text.length;
-  for (let from = 0; from < source.length; ) {
+  for (let from = 0; from < source.length;) {
     const { read, written } =
       typeof source === 'string'
         ? encoder.encodeInto(source.slice(from), hashedBytes)

@@ -9,12 +9,12 @@ function instance(key: number, version: number): Instance {
 }
 
 describe('InstanceTable', () => {
-  it('keeps frozen views unchanged by later writes', () => {
+  it('keeps frozen views unchanged by later writes', async () => {
     const step = fc.record({
       key: fc.nat(12),
       act: fc.constantFrom('put', 'put', 'remove', 'view'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const table = new InstanceTable();
         const model = new Map<string, Instance>();

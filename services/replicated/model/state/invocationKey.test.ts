@@ -32,7 +32,7 @@ async function move(from: InstanceStore, to: Jobs): Promise<void> {
 
 /** Ends the latest attempt until no further one starts. */
 async function finishAll(jobs: Jobs): Promise<void> {
-  for (let count = 0; count < jobs.calls.length; ) {
+  for (let count = 0; count < jobs.calls.length;) {
     count = jobs.calls.length;
     await jobs.finish(count - 1);
   }

@@ -5,7 +5,7 @@
 
 import { DeferredAnswer, SessionTable } from '../../../../actors/applying/sessions.js';
 import { DeferredBytes, encodeDeferred } from '../../../../actors/wire/rawJson.js';
-import { decoder, encoder, isWellFormed } from '../../../../actors/wire/utf8.js';
+import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import {
   interleave,
   sumOf,
@@ -87,7 +87,7 @@ function playTexts(dice: Dice): void {
     let patch: TextPatch = [0, cut, ...middle, cut + removed, length];
     const after = applyPatch(expected, patch);
     // Most runs return to a text that UTF-8 can hold.
-    if (!isWellFormed(after) && !dice.oneIn(4)) patch = createPatch(expected, wellFormed(after));
+    if (!after.isWellFormed() && !dice.oneIn(4)) patch = createPatch(expected, wellFormed(after));
     [text, expected] = [patchText(text, patch), applyPatch(expected, patch)];
     checkText(dice, text, expected);
     versions.push([text, expected]);

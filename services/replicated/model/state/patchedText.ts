@@ -15,7 +15,6 @@
 import type { LongText } from '../../../../actors/wire/rawJson.js';
 import {
   encoder,
-  isWellFormed,
   strictDecoder,
   transientBytes,
   transientUtf8Of,
@@ -76,7 +75,7 @@ export class PatchedText implements LongText {
 
   /** Returns the string itself if it is short, or has a lone surrogate, which UTF-8 lacks. */
   static of(text: string): StateText {
-    if (text.length < patchedTextLengthMin || !isWellFormed(text)) return text;
+    if (text.length < patchedTextLengthMin || !text.isWellFormed()) return text;
     return new PatchedText(new Utf8Base(new Uint8Array(transientUtf8Of(text)), text.length));
   }
 
@@ -162,7 +161,7 @@ export class PatchedText implements LongText {
   }
 
   #keepsPairs(part: number | string): boolean {
-    return typeof part === 'string' ? isWellFormed(part) : !this.#base.splitsPair(part);
+    return typeof part === 'string' ? part.isWellFormed() : !this.#base.splitsPair(part);
   }
 
   /** Adds the parts that make a range of this text. A negative position counts from the end. */

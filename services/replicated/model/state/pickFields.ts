@@ -44,7 +44,7 @@ class Picker {
     if (bytes[start] !== openBrace || paths.some((path) => path.length === 0))
       return this.#parse(start, end);
     const picked = Object.create(null) as Record<string, unknown>;
-    for (let from = start + 1; bytes[from] === quote; ) {
+    for (let from = start + 1; bytes[from] === quote;) {
       // The key may be a type tag, which gives the other fields their meaning.
       if (bytes[from + 1] === dollar) return this.#parse(start, end);
       const colon = this.#endOfKey(from);

@@ -18,12 +18,12 @@ it.each<[string, fc.Arbitrary<number | bigint | string>]>([
     'texts',
     fc.string({ unit: fc.constantFrom('\0', '\x01', '\x02', 'a', '\uffff'), maxLength: 3 }),
   ],
-])('positions sort like their %s', (_, values) => {
+])('positions sort like their %s', async (_, values) => {
   const positionFor = (value: number | bigint | string): string =>
     positionOf(typeof value === 'string' ? textKeyOf(value) : numberKeyOf(value)!, 'm/\0k');
   const property = fc.property(values, values, (a, b) => {
     expect(compare(positionFor(a), positionFor(b))).toBe(compare(a, b));
     expect(addressAt(positionFor(a))).toBe('m/\0k');
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });

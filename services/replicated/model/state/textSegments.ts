@@ -7,12 +7,7 @@
  *
  * Invariant: a `StoredText` always reads the same. A released one has a copy of its own.
  */
-import {
-  encoder,
-  isWellFormed,
-  strictDecoder,
-  transientUtf8Of,
-} from '../../../../actors/wire/utf8.js';
+import { encoder, strictDecoder, transientUtf8Of } from '../../../../actors/wire/utf8.js';
 
 interface Segment {
   readonly bytes: Uint8Array;
@@ -68,7 +63,7 @@ function bytesOf({ source, offset, byteLength }: StoredText): Uint8Array {
 /** The result is valid until the next call. UTF-8 lacks lone surrogates, so JSON quotes them. */
 function encode(text: string): Uint8Array {
   const bytes = transientUtf8Of(text);
-  const isLossy = bytes.length > text.length && !isWellFormed(text);
+  const isLossy = bytes.length > text.length && !text.isWellFormed();
   if (isLossy || text.startsWith('"')) return encoder.encode(JSON.stringify(text));
   return bytes;
 }

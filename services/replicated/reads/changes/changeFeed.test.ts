@@ -188,7 +188,7 @@ describe('a watch', () => {
     expect(() => log.instances.query(request)).toThrow('after must be a version');
   });
 
-  it('waits, responds or throws for any query, and never changes the state', slow, () => {
+  it('waits, responds or throws for any query, and never changes the state', slow, async () => {
     const { log } = startLog();
     log.send({ type: 'add' });
     const digest = log.instances.digest();
@@ -216,7 +216,7 @@ describe('a watch', () => {
         }
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    await fc.assert(property, { seed: 1, numRuns: 500 });
     expect(Object.values(sometimes).filter((times) => times === 0)).toEqual([]);
     expect(log.instances.digest()).toBe(digest);
   });

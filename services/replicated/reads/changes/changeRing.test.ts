@@ -107,7 +107,7 @@ describe('recent changes', () => {
     for (let version = 1; version <= 10; version++) ring.add(change(version, { emitted }));
     const seen: number[] = [];
     const parts: number[] = [];
-    for (let isTruncated = true; isTruncated; ) {
+    for (let isTruncated = true; isTruncated;) {
       const part = ring.changesAfter('order/1', seen.at(-1) ?? 0)!;
       seen.push(...part.changes.map(({ version }) => version));
       parts.push(part.changes.length);

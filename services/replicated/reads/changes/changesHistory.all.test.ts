@@ -92,7 +92,7 @@ describe('a watcher that switches between servers', () => {
     },
   );
 
-  it('receives each change once and in order, or learns that some were dropped', () => {
+  it('receives each change once and in order, or learns that some were dropped', async () => {
     const caseCounts = {
       delivered: 0,
       compacted: 0,
@@ -137,7 +137,7 @@ describe('a watcher that switches between servers', () => {
       watcher.poll(servers[0]!);
       watcher.check(allUpdates);
     });
-    fc.assert(property, { seed: 1, numRuns: 150 });
+    await fc.assert(property, { seed: 1, numRuns: 150 });
     expect(Object.entries(caseCounts).filter(([, times]) => times < 10)).toEqual([]);
   });
 });

@@ -42,7 +42,7 @@ describe('a filter on the context', () => {
       type: fc.constantFrom('set', 'set', 'pay', 'forget'),
       customer: fc.constantFrom<unknown>(...values, null, {}),
     });
-    const property = fc.asyncProperty(fc.array(change, { minLength: 20 }), async (changes) => {
+    const property = fc.property(fc.array(change, { minLength: 20 }), async (changes) => {
       const logs = [{ indexes }, { indexes }, {}].map((it) => new InstancesLog(order, it));
       const log = logs[0]!.adoptNewestSemantics();
       for (const { key, ...event } of changes) {

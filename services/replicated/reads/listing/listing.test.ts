@@ -120,8 +120,8 @@ describe('the index', () => {
     expect([...set.from('25')]).toEqual(kept.filter((address) => address >= '25'));
   });
 
-  it('finds the status and value of any state', () => {
-    fc.assert(
+  it('finds the status and value of any state', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), (value) => {
         const text = JSON.stringify({ status: 'active', value, context: { a: 1, b: 2 } });
         expect(`${labelOf(text)}}`).toBe(JSON.stringify({ status: 'active', value }));

@@ -105,8 +105,7 @@ export function startWorker(
   const [diagnostics, { startedAtMs = clock.wallMs() }] = [new Diagnostics(), options];
   const respondedMs = new WeakMap<ActorConnection, number>();
   const stopping = new AbortController();
-  let onReady = (): void => {};
-  const ready = new Promise<void>((resolve) => (onReady = resolve));
+  const { promise: ready, resolve: onReady } = Promise.withResolvers<void>();
   const join = (group: ActorConnection): GroupWorker => {
     const port = portOf(group, log, () => {
       respondedMs.set(group, clock.monotonicMs());

@@ -112,7 +112,7 @@ class ReloadingServer implements DevServer {
     deadline: Deadline,
     call: (server: DevStore['server']) => Promise<T>,
   ): Promise<T> {
-    for (let ready; ready !== this.#ready; )
+    for (let ready; ready !== this.#ready;)
       await deadline.wait((ready = this.#ready).catch(() => {}));
     if (this.#store !== undefined) return call(this.#store.server);
     throw new RaftError('RAFT_STOPPED', 'notDone', 'the development server is not running');

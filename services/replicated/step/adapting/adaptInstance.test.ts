@@ -322,66 +322,72 @@ describe('over random pairs of charts', () => {
     return { ...value, states };
   }
 
-  it('every timer and invocation matches the new chart, or the upgrade is refused', slow, () => {
-    const outcomes = new Set<string>();
-    const choices = fc.array(fc.nat(5), { minLength: 24, maxLength: 24 });
-    const charts = [chartFamily, chartFamily, choices] as const;
-    const property = fc.property(
-      ...charts,
-      steps,
-      fc.boolean(),
-      (family, donor, edits, types, renames) => {
-        const instance = runUntilUpgrade(buildMachine(family, world()), types);
-        if (instance === undefined) return;
-        const before = instance.stored;
-        const next = mutate(family, donor, edits.values());
-        const rename = (value: unknown) =>
-          JSON.parse(JSON.stringify(value).replaceAll('"s0', '"t0'));
-        const migrate = (old: any): any => ({
-          ...old,
-          ...(old.value && { value: rename(old.value), history: undefined }),
-          children: Object.fromEntries(
-            Object.entries(old.children ?? {}).map(([id, child]) => [id, migrate(child)]),
-          ),
-        });
-        try {
-          const machine = buildMachine(next, world(), 0, renames ? 't' : 's');
-          upgrade(instance, machine, renames ? migrate : undefined);
-        } catch (error) {
-          // `thrown` comes from a chart, and XState refuses a `systemId` that is taken.
-          expect((error as Error).message).toMatch(/`migrate`|^thrown$|system ID|Unable to send/u);
-          outcomes.add('refused');
-          return;
-        }
-        if (instance.snapshot.status !== 'active') return;
-        expectMatch(instance, instance.snapshot, 0);
-        const hosted = instance.versionCode.machines.get('m')!;
-        for (const { source, number } of instance.stored.activities) {
-          expect(hosted.activityLogic(source)).toBeDefined();
-          outcomes.add(
-            before.activities.some((one) => one.number === number) ? 'continued' : 'started',
-          );
-        }
-        for (const { id, number, actor } of instance.stored.timers) {
-          const old = before.timers.find((one) => one.number === number);
-          if (old?.id !== id)
-            outcomes.add(`${old ? 're-armed' : 'armed'}${actor ? ' in a child' : ''}`);
-        }
-      },
-    );
-    fc.assert(property, { seed: 1, numRuns: 50 });
-    expect([...outcomes].sort()).toEqual([
-      'armed',
-      'armed in a child',
-      'continued',
-      're-armed',
-      're-armed in a child',
-      'refused',
-      'started',
-    ]);
-  });
+  it(
+    'every timer and invocation matches the new chart, or the upgrade is refused',
+    slow,
+    async () => {
+      const outcomes = new Set<string>();
+      const choices = fc.array(fc.nat(5), { minLength: 24, maxLength: 24 });
+      const charts = [chartFamily, chartFamily, choices] as const;
+      const property = fc.property(
+        ...charts,
+        steps,
+        fc.boolean(),
+        (family, donor, edits, types, renames) => {
+          const instance = runUntilUpgrade(buildMachine(family, world()), types);
+          if (instance === undefined) return;
+          const before = instance.stored;
+          const next = mutate(family, donor, edits.values());
+          const rename = (value: unknown) =>
+            JSON.parse(JSON.stringify(value).replaceAll('"s0', '"t0'));
+          const migrate = (old: any): any => ({
+            ...old,
+            ...(old.value && { value: rename(old.value), history: undefined }),
+            children: Object.fromEntries(
+              Object.entries(old.children ?? {}).map(([id, child]) => [id, migrate(child)]),
+            ),
+          });
+          try {
+            const machine = buildMachine(next, world(), 0, renames ? 't' : 's');
+            upgrade(instance, machine, renames ? migrate : undefined);
+          } catch (error) {
+            // `thrown` comes from a chart, and XState refuses a `systemId` that is taken.
+            expect((error as Error).message).toMatch(
+              /`migrate`|^thrown$|system ID|Unable to send/u,
+            );
+            outcomes.add('refused');
+            return;
+          }
+          if (instance.snapshot.status !== 'active') return;
+          expectMatch(instance, instance.snapshot, 0);
+          const hosted = instance.versionCode.machines.get('m')!;
+          for (const { source, number } of instance.stored.activities) {
+            expect(hosted.activityLogic(source)).toBeDefined();
+            outcomes.add(
+              before.activities.some((one) => one.number === number) ? 'continued' : 'started',
+            );
+          }
+          for (const { id, number, actor } of instance.stored.timers) {
+            const old = before.timers.find((one) => one.number === number);
+            if (old?.id !== id)
+              outcomes.add(`${old ? 're-armed' : 'armed'}${actor ? ' in a child' : ''}`);
+          }
+        },
+      );
+      await fc.assert(property, { seed: 1, numRuns: 50 });
+      expect([...outcomes].sort()).toEqual([
+        'armed',
+        'armed in a child',
+        'continued',
+        're-armed',
+        're-armed in a child',
+        'refused',
+        'started',
+      ]);
+    },
+  );
 
-  it('an upgrade to the same chart changes nothing', slow, () => {
+  it('an upgrade to the same chart changes nothing', slow, async () => {
     const property = fc.property(chartFamily, steps, (family, types) => {
       const instance = runUntilUpgrade(buildMachine(family, world()), types);
       if (instance === undefined) return;
@@ -399,7 +405,7 @@ describe('over random pairs of charts', () => {
       upgrade(instance, buildMachine(family, world()));
       expect(describeInstance()).toEqual(before);
     });
-    fc.assert(property, { seed: 1, numRuns: 10 });
+    await fc.assert(property, { seed: 1, numRuns: 10 });
   });
 });
 

@@ -40,7 +40,7 @@ it.each<[string, unknown, string | undefined]>([
   [
     'a loop over the input',
     ({ input }: any) => {
-      for (let it = input; it; ) it = it.next;
+      for (let it = input; it;) it = it.next;
       return { a: 1 };
     },
     'a',

@@ -81,7 +81,7 @@ export class FitCheck {
     trial: Trial,
     nowMs: () => number,
   ): number | undefined {
-    for (let work = 0, endMs = nowMs() + sliceMsMax; ; ) {
+    for (let work = 0, endMs = nowMs() + sliceMsMax; ;) {
       const { instances, next } = table.pagesFrom(page, 1);
       for (const it of instances) work += it.version > since && this.add(it, trial) ? tryCost : 1;
       if (next === undefined || this.endedBy !== undefined) return undefined;

@@ -43,7 +43,6 @@ import {
   type ScheduledEvent,
   type SystemHost,
 } from '../../../../machines/xstate/xstateInternals.js';
-import { canSetActorFields } from '../../../../machines/xstate/xstateSelfTest.js';
 import { childLogicsOf } from '../../model/packing/childLogic.js';
 import {
   type Budget,
@@ -164,13 +163,10 @@ type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
 
 type PendingTimer = ScheduledEvent | TimerCommand;
 
-/** Only Node 20, the last one without `Object.groupBy`, gains from setting an actor's fields. */
-let setsFields = 'groupBy' in Object ? false : undefined;
-
 export class ActorSystem implements SystemHost {
   readonly #options: SystemOptions;
   readonly #key: string;
-  readonly #system = new HostedSystem(this, (setsFields ??= canSetActorFields()));
+  readonly #system = new HostedSystem(this);
   readonly #members = new Map<number, ActorRecord>();
   #references!: References;
   #keepsValues = false;

@@ -67,9 +67,9 @@ const machine = setup({
 const stepContext = { at: 0, seed: 0 };
 
 describe('a hosted machine', () => {
-  it('behaves like an XState actor, with only JSON as its state', slow, () => {
+  it('behaves like an XState actor, with only JSON as its state', slow, async () => {
     const types = fc.constantFrom('go', 'out', 'back', 'again', 'see', 'stay', 'unknown');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(types, { maxLength: 30, size: 'max' }), (events) => {
         const actor = createActor(machine);
         const actorEmitted: unknown[] = [];

@@ -95,7 +95,9 @@ export const changes: Record<string, (context: any, n: number) => object | undef
   splice: (c, n) => void c.lines.splice(n % 9, 1, lineOf(n)),
   sort: (c, n) => void c.lines.sort((a: any, b: any) => (a.id - b.id) * ((n % 2) - 0.5)),
   truncate: (c) => void (c.lines.length = 3),
-  hole: (c) => void delete c.lines[1],
+  hole: (c) => {
+    delete c.lines[1];
+  },
   write: (c, n) => void (at(c, n).id = n),
   writeDeep: (c, n) => void c.cart.lines[n % 3].tags.push(n),
   writeSelected: (c, n) => void (c.selected[0] = n),
@@ -103,7 +105,9 @@ export const changes: Record<string, (context: any, n: number) => object | undef
   writeInLoop(c) {
     for (const line of c.lines) if (line.id % 4 === 0) line.id++;
   },
-  deleteField: (c, n) => void delete at(c, n).note,
+  deleteField: (c, n) => {
+    delete at(c, n).note;
+  },
   define: (c, n) => void Object.defineProperty(at(c, n), 'id', { enumerable: false }),
   freeze: (c, n) => ({ seen: quietly(() => ((Object.freeze(at(c, n)) as any).id = 1)) }),
   dropPrototype: (c, n) => void Object.setPrototypeOf(at(c, n), null),

@@ -22,7 +22,7 @@ function summaryOf({ status, value, context, output, children }: any): unknown {
   return { status, value, context, output, children: Object.entries(children).map(summarize) };
 }
 
-it('planned transitions run the actions and invocations that XState runs, in its order', () => {
+it('planned transitions run the actions and invocations of XState, in its order', async () => {
   const counts = { steps: 0, byXState: 0, plannedEnds: 0 };
   const events = fc.array(fc.constantFrom('x', 'y', 'z'), { minLength: 8 });
   const property = fc.property(fc.array(transition, { minLength: 8 }), events, (all, types) => {
@@ -92,7 +92,7 @@ it('planned transitions run the actions and invocations that XState runs, in its
       if (handled && slowPath.mock.calls.length > 0) counts.byXState++;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 150 });
+  await fc.assert(property, { seed: 1, numRuns: 150 });
   expect(counts.plannedEnds).toBeGreaterThan(0);
   expect(counts.byXState).toBeGreaterThan(0);
   expect(counts.byXState).toBeLessThan(counts.steps * 0.75);

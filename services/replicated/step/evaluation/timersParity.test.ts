@@ -56,7 +56,7 @@ it('under rules 1, a timer replaces an earlier one with the same id', () => {
   expect(rung(log)).toEqual(['other']);
 });
 
-it('timers fire and are cancelled as in a plain XState actor', slow, () => {
+it('timers fire and are cancelled as in a plain XState actor', slow, async () => {
   const operation = fc.oneof(
     fc.record({ type: fc.constant('arm'), delay: fc.integer({ min: 1, max: 40 }) }),
     fc.record({ type: fc.constant('cancel') }),
@@ -83,5 +83,5 @@ it('timers fire and are cancelled as in a plain XState actor', slow, () => {
     log.instances.tick(at + 100);
     expect(rung(log)).toEqual(actor.getSnapshot().context.rung);
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });

@@ -49,12 +49,7 @@ import { pubSubWorkload, themeWorkload } from './store.js';
  * up to ten minutes throughout, so a timer that moves can be that early or late.
  */
 export type Hardship =
-  | 'deploy'
-  | 'rollback'
-  | 'fullMemory'
-  | 'wrongClocks'
-  | 'skewedClocks'
-  | 'oldPeers';
+  'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'skewedClocks' | 'oldPeers';
 
 export interface WorkloadRow {
   /** A workload that is alone in its run may set limits that would change the others' results. */

@@ -51,8 +51,7 @@ export function timeoutAt(args: Arguments, index: number): number {
 /** Flattens a nested array reply into its strings and numbers, in order. */
 export function flatten(reply: Reply, leaves: Reply[] = []): Reply[] {
   if (reply[0] !== replyType.array) leaves.push(reply);
-  else
-    for (const items = new FieldReader(reply, 1); items.hasMore; ) flatten(items.field(), leaves);
+  else for (const items = new FieldReader(reply, 1); items.hasMore;) flatten(items.field(), leaves);
   return leaves;
 }
 

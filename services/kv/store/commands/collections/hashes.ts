@@ -146,7 +146,7 @@ function scanSource({ sequence, size, isSmall }: MemberTable): SmallScan | Large
   const valueReply = (entry: ByteSpan): Reply => bulkOf(valueOfEntry(entry));
   if (!isSmall) return { sequence, size, valueReply };
   const fields: [ByteSpan, Reply][] = [];
-  for (const cursor = sequence.from(0); cursor.next(); )
+  for (const cursor = sequence.from(0); cursor.next();)
     fields.push([memberOfEntry(cursor), valueReply(cursor)]);
   return fields;
 }

@@ -94,7 +94,7 @@ function* sampleRanks(
   if (count < 0) {
     for (let remaining = -count; remaining > 0; remaining--) yield randomRank(context, size);
   } else if (count < size * sparseFraction) {
-    for (const drawnRanks = new Set<number>(); drawnRanks.size < count; ) {
+    for (const drawnRanks = new Set<number>(); drawnRanks.size < count;) {
       const rank = randomRank(context, size);
       if (!drawnRanks.has(rank)) yield rank;
       drawnRanks.add(rank);

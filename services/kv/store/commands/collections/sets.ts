@@ -56,7 +56,7 @@ const openSet = (context: CommandContext, key: ByteSpan): OpenKey =>
 /** Returns the members of a small set. If all are integers, they are sorted, as in Redis. */
 export function membersOfSmallSet({ sequence }: MemberTable): readonly ByteSpan[] {
   const members: ByteSpan[] = [];
-  for (const cursor = sequence.from(0); cursor.next(); ) members.push(memberOfEntry(cursor));
+  for (const cursor = sequence.from(0); cursor.next();) members.push(memberOfEntry(cursor));
   const integers: (readonly [number | bigint, ByteSpan])[] = [];
   for (const member of members) {
     const value = parseInteger(member.bytes, member.start, member.end);
@@ -127,7 +127,7 @@ function* pop(args: Arguments, context: CommandContext): Steps<Reply> {
   );
   const reply = builder.finish();
   const pacer = new Pacer();
-  for (const elements = new FieldReader(reply, 1); elements.hasMore; ) {
+  for (const elements = new FieldReader(reply, 1); elements.hasMore;) {
     elements.next();
     set.remove({ bytes: reply, start: elements.start + 1, end: elements.end });
     if (pacer.isDueAfter(elements)) yield;
@@ -162,7 +162,7 @@ function* filterMembers(
   visit: (member: ByteSpan) => boolean,
 ): Steps<void> {
   const pacer = new Pacer();
-  for (const cursor = sets[0]!.sequence.from(0); cursor.next(); ) {
+  for (const cursor = sets[0]!.sequence.from(0); cursor.next();) {
     const member = memberOfEntry(cursor);
     let index = 1;
     for (; index < sets.length && sets[index]!.has(member) === isIntersection; index++)
@@ -184,7 +184,7 @@ const intersection: SetOperation = (sets, visit) =>
 const union: SetOperation = function* (sets, visit) {
   const pacer = new Pacer();
   for (const { sequence } of sets) {
-    for (const cursor = sequence.from(0); cursor.next(); ) {
+    for (const cursor = sequence.from(0); cursor.next();) {
       if (!visit(memberOfEntry(cursor))) return;
       if (pacer.isDueAfter(cursor)) yield;
     }

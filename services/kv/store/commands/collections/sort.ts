@@ -100,7 +100,7 @@ function* elementsOf(item: StoredValue | undefined, isBackwards: boolean): Gener
   if (item.type === valueType.set) {
     const set = new MemberTable(sequence);
     if (set.isSmall) yield* membersOfSmallSet(set);
-    else for (const cursor = sequence.from(0); cursor.next(); ) yield memberOfEntry(cursor);
+    else for (const cursor = sequence.from(0); cursor.next();) yield memberOfEntry(cursor);
     return;
   }
   const source = item.type === valueType.list ? sequence : new SortedSet(sequence);

@@ -79,7 +79,7 @@ const smallestFirst = (operands: Operand[]): Operand[] => operands.sort((a, b) =
 export const union: SortedSetOperation = function* (operands, _aggregate, visit) {
   const pacer = new Pacer();
   for (const operand of smallestFirst(operands)) {
-    for (const cursor = operand.entries(); cursor.next(); ) {
+    for (const cursor = operand.entries(); cursor.next();) {
       const score = zeroIfNaN(operand.weight * operand.scoreOf(cursor));
       if (!visit(operand.memberOf(cursor), score)) return;
       if (pacer.isDueAfter(cursor)) yield;
@@ -90,7 +90,7 @@ export const union: SortedSetOperation = function* (operands, _aggregate, visit)
 export const intersection: SortedSetOperation = function* (operands, aggregate, visit) {
   const first = smallestFirst(operands)[0]!;
   const pacer = new Pacer();
-  for (const cursor = first.entries(); cursor.next(); ) {
+  for (const cursor = first.entries(); cursor.next();) {
     const member = first.memberOf(cursor);
     let total: number | undefined = zeroIfNaN(first.weight * first.scoreOf(cursor));
     for (let index = 1; index < operands.length && total !== undefined; index++) {
@@ -106,7 +106,7 @@ export const intersection: SortedSetOperation = function* (operands, aggregate, 
 export const difference: SortedSetOperation = function* (operands, _aggregate, visit) {
   const first = operands[0]!;
   const pacer = new Pacer();
-  for (const cursor = first.entries(); cursor.next(); ) {
+  for (const cursor = first.entries(); cursor.next();) {
     const member = first.memberOf(cursor);
     let index = 1;
     for (; index < operands.length && operands[index]!.find(member) === undefined; index++)

@@ -257,7 +257,7 @@ function* storeRange(args: Arguments, context: CommandContext): Steps<Reply> {
   const { from, to } = ranksIn(source);
   const result = new SortedSet(newSequence(context));
   const pacer = new Pacer();
-  for (const cursor = source.from(from); result.size < to - from && cursor.next(); ) {
+  for (const cursor = source.from(from); result.size < to - from && cursor.next();) {
     result.set(memberOf(cursor), scoreOf(cursor), undefined);
     if (pacer.isDueAfter(cursor)) yield;
   }
@@ -327,7 +327,7 @@ function scanSource(set: SortedSet): SmallScan | LargeScan {
   const valueReply = (entry: ByteSpan): Reply => scoreReply(scoreOfIndexEntry(entry));
   if (set.isIndexed) return { sequence, size, tag: indexTag, valueReply };
   const members: [ByteSpan, Reply][] = [];
-  for (const cursor = set.from(0); cursor.next(); )
+  for (const cursor = set.from(0); cursor.next();)
     members.push([memberOf(cursor), scoreReply(scoreOf(cursor))]);
   return members;
 }

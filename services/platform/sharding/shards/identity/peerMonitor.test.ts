@@ -154,7 +154,8 @@ it('a recovered planner records that it has compared its plan with a peer', () =
 
 it('neither polls nor rounds of a recovery pile up while their responses are pending', () => {
   const [clock, peers] = [new ManualClock(), { status: vi.fn() }];
-  void new PeerMonitor({ group: 'b', clock, status: () => recovering('x'), peers } as never);
+  // oxlint-disable-next-line no-new
+  new PeerMonitor({ group: 'b', clock, status: () => recovering('x'), peers } as never);
   clock.advance(0);
   peers.status.mockClear();
   clock.advance(2_000);

@@ -37,7 +37,7 @@ const text = (reply: Uint8Array) => new TextDecoder().decode(reply);
 
 /** Sends a command like a Redis Cluster client: follows MOVED and retries on TRYAGAIN. */
 async function send(command: Uint8Array, first = 'west'): Promise<string> {
-  for (let group = first; ; ) {
+  for (let group = first; ;) {
     const reply = text(await groups.get(group)!.execute(command));
     if (reply.startsWith('-MOVED')) group = reply.split(' ')[2]!;
     else if (!reply.startsWith('-TRYAGAIN')) return reply;

@@ -99,7 +99,7 @@ class CallRun {
         complete(cluster.clock, 2, (done) => this.#owners.whenLoaded(done)),
         [true],
       );
-    for (const count = dice.between(3, 45); calls.length < count; ) {
+    for (const count = dice.between(3, 45); calls.length < count;) {
       const kind = dice.pick(kinds);
       this.#start(kind, kind === 'execute' ? [dice.pick(shards)] : dice.subset(2, 3, shards));
       if (dice.oneIn(8) && this.#faults.includes('move'))

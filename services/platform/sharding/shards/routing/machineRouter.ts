@@ -422,7 +422,7 @@ function latestDeadlineOf(calls: Calls, nowMs: number): number | undefined {
 function withEndedCalls(outcome: CallOutcome, calls: Calls, sent: Calls): CallOutcome {
   if (!('results' in outcome)) return outcome;
   const results: Settled[] = [];
-  for (let next = 0; next < outcome.results.length; )
+  for (let next = 0; next < outcome.results.length;)
     results.push(calls[results.length] === sent[next] ? outcome.results[next++]! : endedCall);
   return { results };
 }

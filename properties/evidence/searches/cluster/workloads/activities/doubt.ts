@@ -102,7 +102,7 @@ export class DoubtTest {
       snapshot = await logic.read();
       return snapshot.value !== 'charging' || snapshot.status === 'error';
     };
-    for (await wait(world, hasSettled, 'an order settles'); snapshot.status === 'error'; ) {
+    for (await wait(world, hasSettled, 'an order settles'); snapshot.status === 'error';) {
       checkEqual('the code of a failed order', Object(snapshot.error).code, 'ACTIVITY_IN_DOUBT');
       check(order.wasInDoubt || world.hasFaults, 'an order has failed without doubt:', key);
       world.reach(situations.failed);

@@ -98,14 +98,7 @@ export interface Account {
 
 /** An event that no transition takes is `unhandled` in a strict call, and otherwise `ignored`. */
 export type Verdict =
-  | 'handled'
-  | 'ignored'
-  | 'unhandled'
-  | 'idReused'
-  | 'threw'
-  | 'final'
-  | 'failed'
-  | 'paused';
+  'handled' | 'ignored' | 'unhandled' | 'idReused' | 'threw' | 'final' | 'failed' | 'paused';
 
 interface Receipt {
   readonly event: AccountEvent;

@@ -83,7 +83,9 @@ function addPlace(dice: Dice, edition: Edition, kind: Place['kind']): void {
 const edits = {
   insertLogic: (dice, edition) => addLogic(dice, edition, dice.pick(edition.places)),
   insertPlace: (dice, edition) => addPlace(dice, edition, dice.pick(['state', 'spawn'])),
-  insertTypes: (_, edition) => void edition.lastType++,
+  insertTypes: (_, edition) => {
+    edition.lastType++;
+  },
   reorder(dice, edition) {
     edition.places = dice.subset(edition.places.length, edition.places.length, edition.places);
     for (const { logics } of edition.places) if (!dice.oneIn(3)) logics.reverse();
@@ -109,7 +111,9 @@ const edits = {
     const to = dice.pick(places.filter(({ kind }) => kind === from.kind));
     insert(dice, to.logics, from.logics.pop()!);
   },
-  raiseVersion: (_, edition) => void edition.version++,
+  raiseVersion: (_, edition) => {
+    edition.version++;
+  },
 } satisfies Record<string, (dice: Dice, edition: Edition) => void>;
 
 type EditName = keyof typeof edits;
@@ -154,7 +158,7 @@ export function drawEditions(dice: Dice): readonly Edition[] {
   for (const kind of ['state', 'spawn', dice.pick(['state', 'spawn'])] as const)
     addPlace(dice, editions[0]!, kind);
   const likely = ['reorder', 'insertTypes', 'raiseVersion'] as const;
-  for (const count = dice.between(2, 4); editions.length < count; ) {
+  for (const count = dice.between(2, 4); editions.length < count;) {
     const previous = editions.at(-1)!;
     const next: Edition = {
       ...previous,
