@@ -123,11 +123,11 @@ function firstSentence(text: string): string {
 
 function itemsOf(typesPath: string, modelFile: string): readonly ApiItem[] {
   const compilerOptions = {
-    target: 'es2026',
+    target: 'es2025',
     module: 'nodenext',
     moduleResolution: 'nodenext',
     strict: true,
-    lib: ['es2026', 'esnext.disposable', 'dom'],
+    lib: ['es2025', 'esnext.disposable', 'dom'],
     types: ['node'],
     skipLibCheck: true,
   };
