@@ -141,6 +141,22 @@ describe('AsyncClient', () => {
     expect(calls).toEqual([]);
   });
 
+  it('rejects a command that is nested too deeply for a snapshot of the state', async () => {
+    const { calls, client } = createTestClient();
+    const nested = (depth: number) =>
+      JSON.parse(`{"[\\\"[\\\\":${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}}`);
+    for (const depth of [1_001, 100_000]) {
+      expect(await rejectionOf(client.execute(nested(depth)))).toMatchObject({
+        code: 'RAFT_TOO_LARGE',
+        outcome: 'notDone',
+        message: 'a command has more than 1000 levels of nested arrays and objects',
+      });
+    }
+    expect(calls).toEqual([]);
+    for (const command of [nested(1_000), [nested(999), nested(999)], '['.repeat(5_000)])
+      expect(client.encode('command', command).length).toBe(JSON.stringify(command).length);
+  });
+
   it('rejects if encoding or decoding fails', async () => {
     const { calls, client } = createTestClient();
     expect(await rejectionOf(client.execute(1n))).toBeInstanceOf(TypeError);

@@ -8,11 +8,18 @@ import {
 } from '../../machines/basics/knownOptions.js';
 import type { CallFailureCause, CallOutcome } from '../../machines/client/clientContext.js';
 import { type Codec, jsonCodec } from '../applying/stateMachine.js';
+import { isNestedDeeperThan } from '../basics/jsonDepth.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import { defaultTimeoutMs } from '../time/retry.js';
 import { sendInEnvelope } from './envelope.js';
 import { SessionClient, type SessionClientOptions, type WaitOptions } from './sessionClient.js';
 import { WatchRequests } from './watchRequests.js';
+
+/**
+ * `JSON.stringify` encodes some values at any depth, but overflows the stack for a state that holds
+ * one. Such a command would stop every server at its next snapshot.
+ */
+const jsonDepthMax = 1_000;
 
 export interface CallOptions {
   /**
@@ -199,12 +206,16 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
     throw new RaftError(errorCodeByCause[cause], type, reason + detail, errorOptions);
   }
 
-  /** Encodes the payload of a request. Throws RAFT_TOO_LARGE if it exceeds `commandBytesMax`. */
+  /** Encodes the payload of a request. Throws RAFT_TOO_LARGE if it exceeds a limit. */
   encode(kind: string, payload: unknown): Uint8Array {
     const bytes = this.#codec.encode(payload);
     const bytesMax = this.#commandBytesMax;
-    if (bytes.length <= bytesMax) return bytes;
-    const reason = `a ${kind} of ${bytes.length} bytes is larger than commandBytesMax, ${bytesMax}`;
-    throw new RaftError('RAFT_TOO_LARGE', 'notDone', reason);
+    const tooLarge = (problem: string) =>
+      new RaftError('RAFT_TOO_LARGE', 'notDone', `a ${kind} ${problem}`);
+    if (bytes.length > bytesMax)
+      throw tooLarge(`of ${bytes.length} bytes is larger than commandBytesMax, ${bytesMax}`);
+    if (this.#codec === jsonCodec && isNestedDeeperThan(bytes, jsonDepthMax))
+      throw tooLarge(`has more than ${jsonDepthMax} levels of nested arrays and objects`);
+    return bytes;
   }
 }
