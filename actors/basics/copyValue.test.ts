@@ -41,3 +41,8 @@ it('a copy fails with the error of a getter, and stops below 1,000 levels', () =
   const deepest: unknown = JSON.parse('['.repeat(1_001) + ']'.repeat(1_001));
   expect([deepest, [deepest]].map((value) => copyValue(value) === value)).toEqual([false, true]);
 });
+
+it('shares raw JSON, which a copy would turn into an ordinary object', () => {
+  const id = JSON.rawJSON('12345678901234567891');
+  expect(JSON.stringify(copyValue({ id }))).toBe('{"id":12345678901234567891}');
+});

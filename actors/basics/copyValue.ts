@@ -47,6 +47,8 @@ export function copyParts<T>(
     return copy as T;
   }
   const prototype: unknown = Object.getPrototypeOf(value);
+  // Raw JSON is frozen, and a copy would be an ordinary object.
+  if (prototype === null && JSON.isRawJSON(value)) return value;
   const name = prototype === Object.prototype ? 'Object' : classOf(value);
   if (name === 'Object') {
     const copy = prototype === null ? Object.assign(Object.create(null), value) : { ...value };

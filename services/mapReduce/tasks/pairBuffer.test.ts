@@ -127,6 +127,7 @@ describe('buffered pairs', () => {
     ['Infinity', { min: Number.POSITIVE_INFINITY }],
     ['undefined', [undefined]],
     ['a function', { run() {} }],
+    ['a value of JSON.rawJSON', { id: JSON.rawJSON('12345678901234567891') }],
     ['an array with holes or named properties', /(?<first>a)/u.exec('a')],
   ])('are rejected if JSON would alter %s in them', (part, value) => {
     const combining = { ...plain, combine: () => value };

@@ -163,6 +163,7 @@ function stringifyValue(key: string, value: Json): string {
 function assertSurvives(key: string, value: unknown): void {
   if (typeof value !== 'object') return assertPair(key, value);
   if (value === null) return;
+  if (JSON.isRawJSON(value)) throw invalidValueError(key, 'a value of JSON.rawJSON');
   const prototype: unknown = Object.getPrototypeOf(value);
   const members: readonly unknown[] = Object.values(value);
   if (prototype === Array.prototype) {

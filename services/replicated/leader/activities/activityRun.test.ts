@@ -14,13 +14,13 @@ import { emptyStore, putActivity, scriptedLeader } from '../../testSupport/store
 import { ActivityRun, describeThrown, type OfferedAttempt } from './activityRun.js';
 
 /** Starts an attempt whose proposals never commit. */
-function start(logic: AnyActorLogic | undefined, level = newestSemantics) {
+function start(logic: AnyActorLogic | undefined, level = newestSemantics, input?: object) {
   const clock = new ManualClock();
   const proposed: SystemCommand[] = [];
   const refusals: (() => void)[] = [];
   const attempts: OfferedAttempt[] = [];
   const failures: unknown[] = [];
-  const claimed = { id: 'a', source: 'a', number: 1, claim: { term: 1, token: 7 } };
+  const claimed = { id: 'a', source: 'a', number: 1, input, claim: { term: 1, token: 7 } };
   const run = new ActivityRun(
     {
       clock,
@@ -61,6 +61,12 @@ it.each([
   const { clock, failures } = start(logic);
   clock.settle();
   expect(failures).toEqual([expect.stringContaining(message)]);
+});
+
+it('an input that cannot be decoded fails the attempt, and not the server', () => {
+  const { clock, failures } = start(retried, newestSemantics, { $object: 123 });
+  clock.settle();
+  expect(failures).toEqual([expect.stringContaining('malformed content')]);
 });
 
 it('a command takes only as many long reports as its size limit allows', () => {

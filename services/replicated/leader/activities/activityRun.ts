@@ -250,17 +250,22 @@ export class ActivityRun {
         ? queued.stored!
         : Promise.reject(this.#stopReason ?? endedError(controller.signal));
     });
+    let input: unknown;
+    let saved: unknown;
+    try {
+      // Pass copies, so that the activity cannot mutate the replicated state.
+      if (activity.input !== undefined)
+        input = unpackActivityInput(copyJson(activity.input), relay);
+      saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrorClasses);
+    } catch (error) {
+      return void done({ error });
+    }
     const callFields: Omit<ActivityCall, 'signal'> = {
-      // Pass a copy, so that the activity cannot mutate the input in the replicated state.
-      input:
-        activity.input === undefined
-          ? undefined
-          : unpackActivityInput(copyJson(activity.input), relay),
+      input,
       token: this.token,
       id: idempotencyKeyOf(activity, instance),
       attempt: activity.attempt ?? 1,
     };
-    const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrorClasses);
     withProgress(callFields, progress, saved);
     withInstance(callFields, instanceAt(instance.address));
     // Node creates the signal when it is first read, which costs as much as the rest of an attempt.

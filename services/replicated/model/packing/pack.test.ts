@@ -83,6 +83,7 @@ describe('packing', () => {
     [{ list: [1, Symbol('s')] }, 'context.list[1]: a symbol'],
     [new Map([['k', { e: new Error('x') }]]), 'context.$map[0][1].e: an object of Error'],
     [{ [Symbol('s')]: 1 }, 'context: a symbol key'],
+    [{ id: JSON.rawJSON('1') }, 'context.id: JSON.rawJSON cannot be replicated'],
     [{ list: Array(2) }, 'context.list: an array with holes'],
     ['abc'.match(/b/u), 'context: an array with holes or named properties'],
     [JSON.parse('{"__proto__":1}'), 'context: rename'],

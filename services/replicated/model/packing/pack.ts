@@ -382,6 +382,8 @@ function packRecord(
     copy[key] = packed;
   }
   const packed = copy ?? (record as Record<string, Packed>);
+  if (keys[0] === 'rawJSON' && JSON.isRawJSON(record))
+    throw new NotPackable(path, 'JSON.rawJSON cannot be replicated; use a string or a bigint');
   const isBare = encoding.isBare(record) && !(depth === 1 && typeof record['type'] === 'string');
   return isBare || looksTagged(keys) ? { $object: packed } : packed;
 }
