@@ -140,7 +140,10 @@ export const changes: Record<string, (context: any, n: number) => object | undef
     seen: [Reflect.ownKeys(at(c, n)).map(String), Object.keys(c.byId), 'lines' in c.cart],
   }),
   json: (c) => ({ seen: JSON.stringify([c.lines, c.cart]) }),
-  print: (c) => ({ seen: inspect([c.lines, c.cart, c.mixed], { depth: 4 }) }),
+  // Node prints the same contents, but wraps each proxy in `Proxy(…)`.
+  print: (c) => ({
+    seen: inspect([c.lines, c.cart, c.mixed], { depth: 4 }).replaceAll(/Proxy|[()\s]/gu, ''),
+  }),
   equal: (c, n) => ({ seen: isDeepStrictEqual(c.cart.lines[n % 3], lineOf(n % 3)) }),
   clone: (c) => ({ lines: structuredClone(c.lines) }),
   cloneQuietly: (c, n) => ({ seen: quietly(() => structuredClone({ line: at(c, n) })) }),
