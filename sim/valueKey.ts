@@ -79,6 +79,7 @@ const contentsByClass = new Map<string, (value: any) => readonly unknown[]>([
   ['RegExp', (pattern) => [String(pattern)]],
   ['URL', (url) => [String(url)]],
   ['URLSearchParams', (parameters) => [String(parameters)]],
+  ['Temporal', (time) => [String(time)]],
 ]);
 
 interface ClassFacts {
@@ -105,8 +106,9 @@ function examineClass(prototype: object): ClassFacts {
   const source = String(prototype.constructor);
   const isNative = source.includes('[native code]');
   // Node writes web classes such as `URL` in JavaScript, but gives each its tag.
-  const isBuiltIn =
-    isNative || Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value === name;
+  const tag: unknown = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value;
+  const isBuiltIn = isNative || tag === name;
+  if (isNative && tag === `Temporal.${name}`) return { name, base: 'Temporal', isOpaque: false };
   if (isBuiltIn && contentsByClass.has(name)) return { name, base: name, isOpaque: false };
   const hidesState = isBuiltIn ? parent.base === 'Object' : privateFieldPattern.test(source);
   return { name, base: parent.base, isOpaque: parent.isOpaque || hidesState };

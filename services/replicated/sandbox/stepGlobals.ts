@@ -80,7 +80,7 @@ export const reproducibilityPatches: readonly Patch[] = [
 
 const instant = () => temporal.Instant.fromEpochMilliseconds(Math.floor(nowMs()));
 const zoned = (zone: unknown = 'UTC') => instant().toZonedDateTimeISO(zone);
-const temporalPatches = stepPatches(temporal?.Now, {
+const temporalNowPatches = stepPatches(temporal?.Now, {
   instant,
   timeZoneId: () => 'UTC',
   zonedDateTimeISO: zoned,
@@ -88,6 +88,16 @@ const temporalPatches = stepPatches(temporal?.Now, {
   plainDateISO: (zone: unknown) => zoned(zone).toPlainDate(),
   plainTimeISO: (zone: unknown) => zoned(zone).toPlainTime(),
 });
+
+const { toLocaleString: instantToLocaleString } = temporal?.Instant.prototype ?? {};
+/** An instant is the only value of Temporal that is formatted in the server's zone. */
+const temporalPatches = temporalNowPatches.concat(
+  patchesFor(temporal?.Instant.prototype, {
+    toLocaleString(locales: unknown, options: unknown): string {
+      return instantToLocaleString.call(this, locales ?? 'en-US', withDefaultUtc(options));
+    },
+  }),
+);
 
 const RealDateTimeFormat = Intl.DateTimeFormat;
 

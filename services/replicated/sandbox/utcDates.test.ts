@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Dice } from '../../../testSupport/runs/dice.js';
 import { slow } from '../../../testSupport/sampling.js';
 import { playSandbox } from './sandbox.fuzz.js';
@@ -30,4 +30,11 @@ it('Temporal.Now gives log time in a step, in UTC by default', () => {
     '00:00:00.007',
   ]);
   expect(read()[0]).not.toContain('1970');
+});
+
+it('a step formats a Temporal instant like a date, whatever the zone of the server', () => {
+  vi.stubEnv('TZ', 'Asia/Tokyo');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const read = () => Temporal.Now.instant().toLocaleString();
+  expect(inSandbox({ at: 7, seed: 1 }, '', read)).toMatch(/^1\/1\/1970, 12:00:00\sAM$/u);
 });

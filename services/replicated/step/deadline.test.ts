@@ -110,6 +110,12 @@ describe('a deadline', () => {
     expect(() => start().send({ type: 'set', time })).toThrow(`the deadline 'ring' is ${kind};`);
   });
 
+  it('may be an instant or a zoned time of Temporal', () => {
+    const instant = Temporal.Instant.fromEpochMilliseconds(5_000);
+    for (const time of [instant, instant.toZonedDateTimeISO('Asia/Tokyo')])
+      expect(dueTimesOf(start(alarmOf(() => time)))).toEqual([5_000]);
+  });
+
   it('rejects an invalid Date', () => {
     expect(() => start(alarmOf(() => new Date('soon')))).toThrow('is an invalid Date;');
   });

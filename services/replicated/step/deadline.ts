@@ -4,8 +4,12 @@ import { Rejection } from '../model/rejection.js';
 import { now } from '../sandbox/stepContext.js';
 import { kindOf } from './evaluation/checkedDelays.js';
 
-/** A `Date`, or a time in ms since the Unix epoch. `null` and `undefined` mean no deadline. */
-export type Deadline = { getTime(): number } | number | null | undefined;
+/**
+ * A `Date`, an `Instant` or `ZonedDateTime` of Temporal, or a time in ms since the Unix epoch.
+ * `null` and `undefined` mean no deadline.
+ */
+export type Deadline =
+  { getTime(): number } | { readonly epochMilliseconds: number } | number | null | undefined;
 
 /** The longest wait of `setTimeout`, which ends a longer one at once. */
 const timeoutMsMax = 2 ** 31 - 1;
@@ -51,7 +55,7 @@ export function deadlineMsOf(
 ): number | undefined {
   const value = time({ context });
   const isDate = typeof Object(value).getTime === 'function';
-  const ms: unknown = isDate ? Object(value).getTime() : value;
+  const ms: unknown = isDate ? Object(value).getTime() : (Object(value).epochMilliseconds ?? value);
   // `Math.min()` of an empty list gives Infinity.
   if (ms === undefined || ms === null || ms === Infinity) return undefined;
   if (typeof ms === 'number' && !Number.isNaN(ms)) return Math.ceil(ms);
