@@ -11,12 +11,12 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** A preload module that makes `elkjs` impossible to import. */
 const withoutElk = (() => {
-  const hook = `export async function resolve(name, context, next) {
+  const hook = `function resolve(name, context, next) {
     if (name.startsWith('elkjs')) throw new Error('there is none');
     return next(name, context);
   }`;
-  const url = (code: string) => `data:text/javascript,${encodeURIComponent(code)}`;
-  return url(`import { register } from 'node:module'; register(${JSON.stringify(url(hook))});`);
+  const code = `import { registerHooks } from 'node:module'; registerHooks({ resolve: ${hook} });`;
+  return `data:text/javascript,${encodeURIComponent(code)}`;
 })();
 
 function runWith(flags: readonly string[], args: readonly string[]) {

@@ -80,7 +80,8 @@ describe('the development loop', () => {
       plugins: [{
         name: 'machines',
         configureServer: (server) => void server.httpServer.once('listening', () => load(server)),
-        handleHotUpdate: ({ server }) => void load(server),
+        // Vite also reports the server's data files, and a load for one could overlap with an edit.
+        handleHotUpdate: ({ server, file }) => void (file.endsWith('.js') && load(server)),
       }],
       ssr: { external: ['raftchart'] },
     };

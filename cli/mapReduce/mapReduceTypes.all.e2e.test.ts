@@ -9,27 +9,21 @@ import { TempWorkspace } from '../testSupport/commandRun.fixture.js';
 
 const workplace = new TempWorkspace();
 const inFolder = (name: string) => path.join(workplace.folder, name);
-const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
 
-/** A minimal stand-in for `--import tsx`. */
+/** A stand-in for `--import tsx`. It doubles the counts, which shows that it has run. */
 const loader = `
-  import { register } from 'node:module';
-  register('./hooks.mjs', import.meta.url);
-`;
-const hooks = `
-  import { readFileSync } from 'node:fs';
-  import { transformWithOxc } from ${JSON.stringify(import.meta.resolve('vite'))};
-  export async function load(url, context, next) {
-    if (!url.endsWith('.ts')) return next(url, context);
-    const { code } = await transformWithOxc(readFileSync(new URL(url), 'utf8'), 'app.ts');
-    return { format: 'module', source: code, shortCircuit: true };
-  }
+  import { registerHooks } from 'node:module';
+  registerHooks({
+    load(url, context, next) {
+      const loaded = next(url, context);
+      if (!url.includes('lengths.ts')) return loaded;
+      return { ...loaded, source: String(loaded.source).replace('[...values]', '2 * [...values]') };
+    },
+  });
 `;
 
 beforeAll(() => {
   mkdirSync(inFolder('app'));
-  writeFileSync(inFolder('app/loader.mjs'), loader);
-  writeFileSync(inFolder('app/hooks.mjs'), hooks);
   writeFileSync(
     inFolder('app/lengths.ts'),
     `import { type Length, wordsOf } from './wordsOf.ts';
@@ -60,10 +54,17 @@ async function runJob(nodeOptions: string, out: string, app = 'app/lengths.ts') 
 
 describe('an app in TypeScript', () => {
   it('runs in the workers, with its imports', async () => {
-    const imported = pathToFileURL(inFolder('app/loader.mjs')).href;
-    const { code, stderr } = await runJob(stripsTypes ? '' : `--import ${imported}`, 'counts');
+    const { code, stderr } = await runJob('', 'counts');
     expect(`${stderr}${code}`).toBe('0');
     expect(readOutputs(inFolder('counts'))).toEqual(['1 2', '2 1', '3 1', '4 1', '5 1']);
+  });
+
+  it('runs through a loader in NODE_OPTIONS', async () => {
+    writeFileSync(inFolder('loader.mjs'), loader);
+    const imported = pathToFileURL(inFolder('loader.mjs')).href;
+    const { code, stderr } = await runJob(`--import ${imported}`, 'doubled');
+    expect(`${stderr}${code}`).toBe('0');
+    expect(readOutputs(inFolder('doubled'))).toEqual(['1 4', '2 2', '3 2', '4 2', '5 2']);
   });
 
   it('runs without a loader, with an enum, an alias and an import without extension', async () => {

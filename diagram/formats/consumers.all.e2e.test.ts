@@ -54,8 +54,8 @@ describe('every state and transition of a random chart, in any script', () => {
       const { shown, arrows } = await page.evaluate<{ shown: string; arrows: number }>(`
         mermaid.render('chart${i}', ${JSON.stringify(text)}).then(({ svg }) => {
           document.body.innerHTML = svg;
-          document.querySelector('svg style').remove();
-          const paths = [...document.querySelectorAll('path.transition[marker-end]')];
+          const heads = [...document.querySelectorAll('path.marker')];
+          const paths = heads.map((head) => head.previousElementSibling);
           const arrows = paths.filter((path) => path.getTotalLength() > 1).length;
           return { shown: document.body.textContent, arrows };
         }).catch((error) => ({ shown: error.message, arrows: error.message }))`);

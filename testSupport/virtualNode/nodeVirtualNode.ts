@@ -2,10 +2,10 @@
  * Runs a program on Node's own interfaces in virtual time: timers, random numbers, TCP and TLS are
  * replaced. Files are real, and time stands still while a file operation is in progress.
  */
+import { createHook } from 'node:async_hooks';
 import { mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { setTimeout as realSleep } from 'node:timers/promises';
 import type { Clock } from '../../actors/time/clock.js';
 import { beginVirtualGlobals } from '../../properties/protocols/virtualGlobals.js';
@@ -27,9 +27,6 @@ const eventsPerMsMax = 100_000;
 /** How long the timers of a real disk may outlive it, in ms. They do not keep a process alive. */
 const diskTimerMs = 1_000;
 
-const hasFileRequests = (): boolean =>
-  process.getActiveResourcesInfo().some((kind) => /^FSReq|CloseReq/u.test(kind));
-
 export class VirtualNode {
   readonly #time = new VirtualClock(eventsPerMsMax);
   readonly clock: Clock = exactClock(this.#time);
@@ -39,6 +36,14 @@ export class VirtualNode {
   violation: string | undefined;
   readonly #endMs: number;
   #folder: string | undefined;
+  readonly #fileRequests = new Set<number>();
+  /** `process.getActiveResourcesInfo` would miss the requests of `readFile` and `writeFile`. */
+  readonly #fileHook = createHook({
+    init: (id, type) => {
+      if (/^FSREQ|CLOSEREQ$/u.test(type)) this.#fileRequests.add(id);
+    },
+    after: (id) => this.#fileRequests.delete(id),
+  });
 
   /** Every program must have ended by the virtual time `endMs`. */
   constructor(seed: number, endMs = 90_000) {
@@ -49,6 +54,7 @@ export class VirtualNode {
 
   /** Returns a path in a folder that is deleted after the run. */
   pathOf(name: string): string {
+    this.#fileHook.enable();
     this.#folder ??= mkdtempSync(join(os.tmpdir(), 'raftchart-search-'));
     return join(this.#folder, name);
   }
@@ -116,6 +122,7 @@ export class VirtualNode {
       await this.#runToEnd(program);
     } finally {
       os.availableParallelism = availableParallelism;
+      this.#fileHook.disable();
       restoreTls();
       restoreSockets();
       restoreGlobals();
@@ -136,8 +143,7 @@ export class VirtualNode {
     );
     do {
       await nextEventLoopTick();
-      if (this.#folder === undefined) continue;
-      for (let polls = 0; hasFileRequests(); polls++)
+      for (let polls = 0; this.#fileRequests.size > 0; polls++)
         await (polls < 10 ? nextEventLoopTick() : realSleep(1));
     } while (this.violation === undefined && time.hasEventBy(endMs) && time.step());
     this.check(stoppedMs <= endMs, 'Progress', 'a program hangs', ...this.describe());

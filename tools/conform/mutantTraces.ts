@@ -5,9 +5,10 @@
  * Validation is slow, so the simulator's invariants first select the runs in which the bug shows.
  * Those runs are then traced without the invariants.
  */
-import { register } from 'node:module';
+
 import process from 'node:process';
 import { json } from 'node:stream/consumers';
+import { substituteSources } from '../../properties/evidence/mutants/nodeMutantLoad.js';
 import type { Case } from '../../properties/search/campaign.js';
 
 const plainRuns = [3, 9, 6];
@@ -16,10 +17,11 @@ const randomRunCount = 300;
 /** A trace continues for this long after the violation, so that its consequences appear. */
 const aftermathMs = 600;
 
-const { id, sources } = (await json(process.stdin)) as { id: string; sources: object };
-register('../../properties/evidence/mutants/nodeMutantLoad.js', import.meta.url, {
-  data: sources,
-});
+const { id, sources } = (await json(process.stdin)) as {
+  id: string;
+  sources: Record<string, string>;
+};
+substituteSources(sources);
 const { allMutants } = await import('../../properties/evidence/mutants/allMutants.js');
 const { withMutant } = await import('../../properties/evidence/mutants/mutant.js');
 const { violationWith } = await import('../../properties/evidence/mutants/mutantSearch.js');

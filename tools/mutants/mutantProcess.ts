@@ -3,9 +3,10 @@
  * code, and responds with its findings. It must not import the Raft code until it has registered
  * the module loader that substitutes the mutated files.
  */
-import { register } from 'node:module';
+
 import process from 'node:process';
 import type { MutantSearchOptions } from '../../properties/evidence/mutants/mutantSearch.js';
+import { substituteSources } from '../../properties/evidence/mutants/nodeMutantLoad.js';
 import { processorMs } from '../search/processorTime.js';
 
 export interface MutantSearchRequest {
@@ -16,9 +17,7 @@ export interface MutantSearchRequest {
 }
 
 async function handleRequest({ id, sources, search }: MutantSearchRequest) {
-  register('../../properties/evidence/mutants/nodeMutantLoad.js', import.meta.url, {
-    data: sources,
-  });
+  substituteSources(sources);
   const { allMutants } = await import('../../properties/evidence/mutants/allMutants.js');
   const { searchMutant } = await import('../../properties/evidence/mutants/mutantSearch.js');
   const mutant = allMutants.find((candidate) => candidate.id === id);

@@ -72,7 +72,7 @@ describe('a run with tests that hang', () => {
   });
 
   it('leaves a test that only waits to the timeout of vitest', () => {
-    expect(output).toMatch(/FAIL +waiting\.test\.js > waits\nError: Test timed out/u);
+    expect(output).toMatch(/FAIL +waiting\.test\.js > waits\nTestTimeoutError: Test timed out/u);
     expect(output).not.toMatch(/(?:HANG|UNFINISHED).*waiting/u);
   });
 });

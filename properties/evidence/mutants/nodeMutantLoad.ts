@@ -1,17 +1,13 @@
-/**
- * A Node module hook that loads mutated sources in place of the real files. It runs on the hooks
- * thread, and receives the sources from `register`, keyed by file URL.
- */
-import type { LoadHook } from 'node:module';
+/** Makes Node load mutated sources in place of the real files. */
+import { registerHooks } from 'node:module';
 
-let mutantSources: Readonly<Record<string, string>> = {};
-
-export function initialize(sources: Readonly<Record<string, string>>): void {
-  mutantSources = sources;
+/** Applies to the modules that are imported after the call. `sources` is keyed by file URL. */
+export function substituteSources(sources: Readonly<Record<string, string>>): void {
+  registerHooks({
+    load(url, context, nextLoad) {
+      const source = sources[url];
+      if (source === undefined) return nextLoad(url, context);
+      return { format: 'module', source, shortCircuit: true };
+    },
+  });
 }
-
-export const load: LoadHook = (url, context, nextLoad) => {
-  const source = mutantSources[url];
-  if (source === undefined) return nextLoad(url, context);
-  return { format: 'module', source, shortCircuit: true };
-};

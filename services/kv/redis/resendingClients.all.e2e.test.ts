@@ -68,12 +68,10 @@ describe('ioredis', () => {
     await eventually(async () => expect(await redis.get('n')).toBe('1'));
   });
 
-  it('leaves the promise pending with autoResendUnfulfilledCommands alone', async () => {
+  it('reports an error after reconnecting with autoResendUnfulfilledCommands alone', async () => {
     const { address, counter } = await startLosingFirstReply();
     const redis = await whenReady(new Redis({ ...address, autoResendUnfulfilledCommands: false }));
-    const reconnected = new Promise((resolve) => redis.once('ready', resolve));
-    const laterReply = reconnected.then(() => redis.ping());
-    expect(await Promise.race([redis.incr('n'), laterReply])).toBe('PONG');
+    await expect(redis.incr('n')).rejects.toThrow('Command aborted');
     expect(counter()).toBe(1);
   });
 
