@@ -143,8 +143,9 @@ describe('AsyncClient', () => {
 
   it('rejects a command that is nested too deeply for a snapshot of the state', async () => {
     const { calls, client } = createTestClient();
-    const nested = (depth: number) =>
-      JSON.parse(`{"[\\\"[\\\\":${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}}`);
+    const nested = (depth: number) => ({
+      '["[\\': JSON.parse('['.repeat(depth - 1) + ']'.repeat(depth - 1)),
+    });
     for (const depth of [1_001, 100_000]) {
       expect(await rejectionOf(client.execute(nested(depth)))).toMatchObject({
         code: 'RAFT_TOO_LARGE',

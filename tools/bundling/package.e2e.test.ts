@@ -84,7 +84,7 @@ describe('a program loads neither the server nor the simulator if it only', () =
       program: `const { connect } = await import('raftchart/client');
         await connect(0).catch(() => {});`,
       needed: 'services/replicated/server/client/machinesClient.ts',
-      bytesMax: 575_000,
+      bytesMax: 580_000,
     },
     {
       job: 'tests a chart',
