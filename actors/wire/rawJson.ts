@@ -3,6 +3,7 @@ import { withLazyFields } from './lazyFields.js';
 import { encoder, transientUtf8Of } from './utf8.js';
 
 const placeholder = '\u0000raw';
+const placeholderJson = JSON.stringify(placeholder);
 
 /** An immutable text that is built only if it is read. */
 export interface LongText {
@@ -108,7 +109,7 @@ function partsOf(value: unknown): RawText {
     rawTexts = undefined;
   }
   if (texts.length === 0) return json;
-  const pieces = json.split(JSON.stringify(placeholder));
+  const pieces = json.split(placeholderJson);
   // The value itself may contain the placeholder.
   if (pieces.length !== texts.length + 1) return JSON.stringify(value);
   if (texts.every((text) => typeof text === 'string'))

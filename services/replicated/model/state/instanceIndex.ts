@@ -187,6 +187,9 @@ export function labelOfInstance(instance: Pick<Instance, 'text'>): string {
   return instance instanceof IdleInstance ? instance.label : labelOf(textIn(instance));
 }
 
+/** The latest result of `labelOf`, because a step needs the label of its state several times. */
+let latest = { text: '', label: '' };
+
 /** Matches the label of a top-level state, and the comma after it. */
 const simpleLabel = /\{"status":"\w+","value":"[^"\\]*",/uy;
 
@@ -195,7 +198,10 @@ const simpleLabel = /\{"status":"\w+","value":"[^"\\]*",/uy;
  * the first two, so the context need not be parsed. Appending `}` makes the label valid JSON.
  */
 export function labelOf(text: StateText): string {
-  if (typeof text === 'string') return labelOfString(text);
+  if (typeof text === 'string') {
+    if (text !== latest.text) latest = { text, label: labelOfString(text) };
+    return latest.label;
+  }
   for (let start = text.prefix; ; start = text.slice(0, 4 * start.length)) {
     const label = labelOfString(start);
     if (label.length < start.length - 1 || start.length === text.length) return label;
