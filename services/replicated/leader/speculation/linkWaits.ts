@@ -11,7 +11,7 @@
  */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import { parseState } from '../../model/packing/packedState.js';
+import { actorsIn } from '../../model/packing/packedState.js';
 import type { Instance, Message } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { channelOf } from '../../model/state/outbox.js';
@@ -154,7 +154,9 @@ const children = new WeakMap<Instance, readonly string[]>();
 function childrenOf(instance: Instance | undefined): readonly string[] {
   if (instance === undefined || instance.pause || instance.failure) return [];
   if (!children.has(instance)) {
-    const addresses = linkedActorsOf(parseState(instance.text)).map(({ link }) => link!.address);
+    const addresses = linkedActorsOf({ actors: actorsIn(instance.text) }).map(
+      ({ link }) => link!.address,
+    );
     children.set(instance, addresses);
   }
   return children.get(instance)!;

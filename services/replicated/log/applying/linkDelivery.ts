@@ -2,7 +2,7 @@
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { asError } from '../../../../actors/raftError.js';
 import { type Packed, unpack } from '../../model/packing/pack.js';
-import { type PackedActor, parseState } from '../../model/packing/packedState.js';
+import { actorsIn, type PackedActor } from '../../model/packing/packedState.js';
 import { type Instance, type Message, parseAddress } from '../../model/state/instance.js';
 import { resolveAddress } from '../../model/state/instanceCommand.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
@@ -81,7 +81,7 @@ export function awaitingActorsOf(
   parent: Instance,
   store: { work: number },
 ): readonly PackedActor[] {
-  const actors = linkedActorsOf(parseState(parent.text));
+  const actors = linkedActorsOf({ actors: actorsIn(parent.text) });
   store.work += workPerLink * actors.length;
   return actors;
 }

@@ -5,7 +5,7 @@
  * work is over, or its instance ends, fails or is removed. Its outcome then becomes an ordinary
  * receipt. No call keeps another one out, so the servers need not know whether a caller has left.
  */
-import { parseState } from '../../model/packing/packedState.js';
+import { actorsIn } from '../../model/packing/packedState.js';
 import type { Receipt } from '../../model/state/ids/receiptRecord.js';
 import { combineReceipts } from '../../model/state/ids/sharedReceipts.js';
 import { firstNumberOf, type Instance } from '../../model/state/instance.js';
@@ -123,7 +123,7 @@ export class OpenCalls {
 
   #workOf({ text, timers, activities }: DraftBase): Work {
     this.#context.store.work += text.length;
-    const children = linkedActorsOf(parseState(text));
+    const children = linkedActorsOf({ actors: actorsIn(text) });
     return {
       timers: timers.map(firstNumberOf),
       actors: [...activities.map(({ actor }) => actor!), ...children.map(({ number }) => number)],

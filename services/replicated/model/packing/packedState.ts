@@ -283,6 +283,18 @@ export function parseState(text: string): PackedState {
   return JSON.parse(text) as PackedState;
 }
 
+/** Returns the actors of a state. They follow its context, which is then not parsed. */
+export function actorsIn(text: string): readonly PackedActor[] {
+  const from = text.indexOf('"actors":[');
+  if (from < 0) return [];
+  try {
+    return parseState(`{${text.slice(from)}`).actors!;
+  } catch {
+    // The field belongs to a nested object, so the rest of the text closes too many brackets.
+    return parseState(text).actors ?? [];
+  }
+}
+
 /** Converts a thrown value to JSON: its name, its message, and its code if that is a string. */
 export function packError(error: unknown): Packed {
   if (!(error instanceof Error)) {

@@ -122,7 +122,9 @@ export function isInvokedIn(node: AnyStateNode, child: Pick<PackedActor, 'id' | 
 }
 
 /** Returns the actors that wait for an outcome. */
-export function linkedActorsOf({ actors = [] }: PackedState): readonly PackedActor[] {
+export function linkedActorsOf({
+  actors = [],
+}: Pick<PackedState, 'actors'>): readonly PackedActor[] {
   return actors.filter(({ link, hasEnded }) => link !== undefined && hasEnded !== true);
 }
 
