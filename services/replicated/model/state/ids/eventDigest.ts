@@ -15,17 +15,27 @@ export interface EventDigest {
 /** Snapshots hold these digests, so the function must never change. */
 export function digestOfEvents(events: readonly Packed[], version: number): EventDigest {
   // The hash is a sum over all values with their paths. A stack avoids deep recursion.
-  const pending: [value: unknown, pathHash: number][] = [[events, 0]];
+  const values: unknown[] = [events];
+  const pathHashes = [0];
   let hash = 0;
-  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-    const [value, pathHash] = next;
+  while (values.length > 0) {
+    const value = values.pop();
+    const pathHash = pathHashes.pop()!;
     const isContainer = typeof value === 'object' && value !== null;
     const kind = Array.isArray(value) ? 1 : isContainer ? 2 : typeof value === 'string' ? 3 : 4;
     const text = isContainer ? '' : String(value as string | number | boolean | null);
     hash = (hash + hashOfText(text, pathHash + kind)) | 0;
-    if (!isContainer) continue;
-    for (const name of Object.keys(value))
-      pending.push([Reflect.get(value, name), hashOfText(name, pathHash)]);
+    if (Array.isArray(value)) {
+      for (let index = 0; index < value.length; index++) {
+        values.push(value[index]);
+        pathHashes.push(hashOfText(`${index}`, pathHash));
+      }
+    } else if (isContainer) {
+      for (const name of Object.keys(value)) {
+        values.push((value as Record<string, unknown>)[name]);
+        pathHashes.push(hashOfText(name, pathHash));
+      }
+    }
   }
   return { version: version % 256, hash };
 }

@@ -41,16 +41,16 @@ export function hashOfId(address: string, id: string): IdHash {
 /** Hashes the text as UTF-16BE. UTF-8 would make all lone surrogates equal. */
 function hashOfText(text: string): IdHash {
   const { length } = text;
-  const unitAt = (offset: number): number => {
-    if (offset < length) return text.charCodeAt(offset);
-    return offset === length ? 0x8000 : 0;
-  };
   // The padding has one unit for the end mark, and four for the length in bits.
   const paddedLength = length + 5;
   state.set(initialState);
   for (let start = 0; start < paddedLength; start += unitsPerBlock) {
-    for (let i = 0; i < 16; i++)
-      schedule[i] = (unitAt(start + 2 * i) << 16) | unitAt(start + 2 * i + 1);
+    const count = Math.min(length - start, unitsPerBlock);
+    for (let i = 0; i < 16; i++) schedule[i] = 0;
+    for (let i = 0; i < count; i++)
+      schedule[i >> 1]! |= text.charCodeAt(start + i) << (i & 1 ? 0 : 16);
+    if (count >= 0 && count < unitsPerBlock)
+      schedule[count >> 1]! |= 0x8000 << (count & 1 ? 0 : 16);
     if (start + unitsPerBlock >= paddedLength) schedule[15] = 16 * length;
     compress();
   }
