@@ -76,7 +76,7 @@ describe('a program loads neither the server nor the simulator if it only', () =
   const services =
     /^services\/(?:host|kv|replicated\/(?:instances|applying|state\/instanceStore))\b/u;
   const simulator =
-    /^sim\/(?!random\.|valueKey\.)|^properties\/(?:laws|search)\/(?!doubts|conditions|eventDescr|fastCheck)/u;
+    /^sim\/(?!random\.|valueKey\.)|^properties\/(?:laws|search)\/(?!doubts|cond|event|fastCheck)/u;
 
   it.each([
     {
