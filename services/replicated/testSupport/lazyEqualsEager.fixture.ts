@@ -2,6 +2,7 @@
 import { pack } from '../model/packing/pack.js';
 import { parseState } from '../model/packing/packedState.js';
 import { withSharedObjects, withSharedPaths } from '../model/packing/sharedObjects.js';
+import { patchSettings } from '../model/state/patchedText.js';
 import {
   type EncodedResult,
   type LazySettings,
@@ -22,7 +23,10 @@ const alwaysLazy: LazySettings = {
   eagerStepsAfterLoss: 0,
 };
 
-/** Compares the steps of this process from its creation until `stop`. */
+/**
+ * Compares the steps of this process from its creation until `stop`. It also lets states of a few
+ * kB be kept as patches.
+ */
 export class LazyComparison {
   /** How many lazy steps have been compared. */
   count = 0;
@@ -35,7 +39,9 @@ export class LazyComparison {
     // oxlint-disable-next-line typescript/unbound-method -- it is called with a receiver
     const { tryStep } = prototype;
     const compare = (step: LazyStep, lazy: EncodedResult) => this.#compare(step, lazy);
+    const { lengthMin } = patchSettings;
     Object.assign(lazySettings, alwaysLazy, settings);
+    patchSettings.lengthMin = 2_048;
     prototype.tryStep = function (this: LazySteps, step) {
       const lazy = tryStep.call(this, step);
       if (lazy !== undefined) compare(step, lazy);
@@ -43,6 +49,7 @@ export class LazyComparison {
     };
     this.stop = () => {
       Object.assign(lazySettings, saved);
+      patchSettings.lengthMin = lengthMin;
       prototype.tryStep = tryStep;
     };
   }

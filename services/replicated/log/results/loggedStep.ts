@@ -14,7 +14,7 @@ import { createPatch, type TextPatch } from '../../model/packing/textPatch.js';
 import { Rejection, SchemaRejection, UnhandledActivityError } from '../../model/rejection.js';
 import { type Activity, emptyList, type Timer } from '../../model/state/instance.js';
 import {
-  patchedTextLengthMin,
+  patchSettings,
   patchText,
   type StateText,
   textIn,
@@ -204,7 +204,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
 function textAfter(before: StateText, patch: TextPatch, own: Draft | undefined): StateText {
   if (own === undefined) return patchText(before, patch);
   const text = textIn(own);
-  const isReady = typeof text !== 'string' || before.length < patchedTextLengthMin;
+  const isReady = typeof text !== 'string' || before.length < patchSettings.lengthMin;
   return isReady ? text : patchText(before, patch);
 }
 

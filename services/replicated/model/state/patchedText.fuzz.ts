@@ -30,6 +30,7 @@ import {
   copyWith,
   PatchedText,
   patchedOf,
+  patchSettings,
   patchText,
   type StateText,
   withText,
@@ -239,5 +240,11 @@ function playStores(dice: Dice): void {
 }
 
 export function playPatchedTexts(dice: Dice): void {
-  dice.pick([playTexts, playStores])(dice);
+  const { lengthMin } = patchSettings;
+  patchSettings.lengthMin = 2_048;
+  try {
+    dice.pick([playTexts, playStores])(dice);
+  } finally {
+    patchSettings.lengthMin = lengthMin;
+  }
 }

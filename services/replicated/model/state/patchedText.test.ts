@@ -6,7 +6,7 @@ import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 import { stateJson } from '../../testSupport/stores.fixture.js';
 import { copyWith, PatchedText, patchedOf, patchText, textIn, withText } from './patchedText.js';
 
-const json = stateJson('é😀'.repeat(1_000));
+const json = stateJson('é😀'.repeat(6_000));
 
 it('a copy of a holder has no stale text, and only `copyWith` keeps the patched form', () => {
   const text = PatchedText.of(json);
@@ -25,7 +25,7 @@ it('a text with a lone surrogate stays a string', () => {
 
 it('a follower applies an event to an indexed long state without building its string', () => {
   const m = createMachine({
-    context: { notes: 'é😀'.repeat(1_000), count: 0 },
+    context: { notes: 'é😀'.repeat(6_000), count: 0 },
     on: { add: { actions: assign({ count: ({ context }) => context['count'] + 1 }) } },
   });
   const group = new InstantGroup(replicate({ m }, { indexes: { m: ['count'] } }), 2);

@@ -32,8 +32,11 @@ export interface TextEdit {
   readonly patch: TextPatch;
 }
 
-/** A shorter text stays a string. */
-export const patchedTextLengthMin = 2_048;
+/**
+ * A text below `lengthMin` stays a string, because copying it costs less than keeping its patch.
+ * Only tests change it, so that their short states are patched too.
+ */
+export const patchSettings = { lengthMin: 16_384 };
 /** A text gets a new base if its patch is longer, or wastes more than this share of its bytes. */
 const [partsMax, wasteFractionMax] = [48, 1 / 8];
 /** The memory of a text's objects and of its buffer's header, and that of a part of its patch. */
@@ -75,7 +78,7 @@ export class PatchedText implements LongText {
 
   /** Returns the string itself if it is short, or has a lone surrogate, which UTF-8 lacks. */
   static of(text: string): StateText {
-    if (text.length < patchedTextLengthMin || !text.isWellFormed()) return text;
+    if (text.length < patchSettings.lengthMin || !text.isWellFormed()) return text;
     return new PatchedText(new Utf8Base(new Uint8Array(transientUtf8Of(text)), text.length));
   }
 
@@ -105,7 +108,7 @@ export class PatchedText implements LongText {
     if (!parts.every((part) => this.#keepsPairs(part)))
       return PatchedText.of(applyPatch(this.toString(), patch));
     const next = new PatchedText(this.#base, parts.map(detach));
-    if (next.length < patchedTextLengthMin) return next.#decode();
+    if (next.length < patchSettings.lengthMin) return next.#decode();
     const isLean = next.#wastedBytes <= wasteFractionMax * next.byteLength;
     if (isLean && parts.length <= partsMax) return next;
     return new PatchedText(new Utf8Base(new Uint8Array(next.transientUtf8()), next.length));
