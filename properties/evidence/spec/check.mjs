@@ -75,7 +75,7 @@ const quint = spawnSync(
 if (quint.status !== 0) fail(quint.error ?? quint.stdout + quint.stderr);
 
 const counts = new Map(
-  [...quint.stdout.matchAll(/^(.+) was witnessed in (\d+) /gm)].map(([, name, n]) => [name, +n]),
+  [...quint.stdout.matchAll(/^(.+) was observed in (\d+) /gm)].map(([, name, n]) => [name, +n]),
 );
 for (const [name, count] of counts) console.log(`${String(count).padStart(6)} runs  ${name}`);
 
