@@ -162,6 +162,15 @@ class ActivityTest {
       : Math.min(delayMs * factor ** (failureCount - 1), delayMsMax);
   }
 
+  /** A repair after a timeout keeps the doubt. Without `retry`, an error is then retried. */
+  #isRepeatedForDoubt({ behaviour, input, token }: Attempt): boolean {
+    return (
+      this.#plan.options.retry === undefined &&
+      ['busy', 'later', 'fatal'].includes(behaviour) &&
+      this.#attemptsOf(input.key).some((it) => it.token < token && it.behaviour === 'hang')
+    );
+  }
+
   #checkAttempts(attempts: readonly Attempt[], isCancelled: boolean): void {
     const { options, workers } = this.#plan;
     const mayQueue = options.concurrency !== undefined || workers.length > 0;
@@ -170,6 +179,10 @@ class ActivityTest {
       const { id, startMs, endMs = Infinity, behaviour } = attempt;
       if (next) check(next.id === id && next.attempt > attempt.attempt, 'attempts:', attempt, next);
       if (this.world.faults.explain(attempts[0]!.startMs, next?.startMs)) continue;
+      if (this.#isRepeatedForDoubt(attempt)) {
+        check(next !== undefined || isCancelled, 'an attempt in doubt is not repeated:', attempts);
+        continue;
+      }
       if (next && delayMs === undefined) throw new Violated(repeatLaw, JSON.stringify(attempts));
       if (!next && isCancelled) continue;
       if (behaviour === 'hang')
