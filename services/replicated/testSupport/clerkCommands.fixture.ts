@@ -242,7 +242,9 @@ export class ClerkCommands extends ClerkInboxes {
       pause: isRunning || (clerk?.isCatchingUp && clerk.status === 'active'),
       send: isRunning || !clerk,
     }[operation as string];
-    const isRepeated = this.rules >= 10 && operation === 'send' && !where && this.#receipts.has(id);
+    const isNamed = where?.machine === undefined;
+    const isRepeated =
+      this.rules >= 10 && operation === 'send' && isNamed && this.#receipts.has(id);
     if (!isRepeated && (!isMatch || !applies)) return 'skipped';
     if (operation === 'redeliver') return this.redeliver(key);
     if (operation === 'discard' || (operation === 'forget' && !clerk)) {
@@ -250,8 +252,9 @@ export class ClerkCommands extends ClerkInboxes {
       return 'done';
     }
     if (operation === 'send') {
+      const start = where && !clerk ? false : undefined;
       const { outcomes, duplicate } = this.#send(
-        { key, id, events: [event], strict: this.rules >= 10 },
+        { key, id, start, events: [event], strict: this.rules >= 10 },
         false,
       );
       if (duplicate) return 'skipped';
