@@ -57,8 +57,10 @@ export class LazyComparison {
   #compare(step: LazyStep, result: EncodedResult): void {
     const [lazy, eager] = [describe(step, () => result), describeEager(step)];
     this.count++;
-    // A step that draws real random values, or reads a variable, has no single result.
-    if (lazy === eager || eager !== describeEager(step)) return;
+    if (lazy === eager) return;
+    // A step that draws real random values, or reads a variable, has no single result. One that
+    // throws at random may do so twice in a row.
+    for (let run = 0; run < 8; run++) if (eager !== describeEager(step)) return;
     let at = 0;
     while (lazy[at] === eager[at]) at++;
     const [found, expected] = [lazy, eager].map((it) => it.slice(Math.max(0, at - 80), at + 80));
