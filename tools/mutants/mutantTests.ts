@@ -30,6 +30,8 @@ const mutantTests = {
   test: {
     include: ['**/*.test.ts'],
     exclude: ['**/node_modules/**'],
+    // The cache is keyed by the unchanged source, so it would hide the mutant.
+    fsModuleCache: false,
     testTimeout: 300_000,
     provide: { triesAll: true },
     tags: [{ name: 'slow' }],

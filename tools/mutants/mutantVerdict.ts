@@ -1,6 +1,7 @@
 /** Tries to detect ("kill") one injected bug ("mutant"), by a search or by its unit test. */
 import { execFile, fork, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -237,21 +238,17 @@ async function countFailedTests(
 ): Promise<number | undefined> {
   const vitest = path.join(projectFolder, 'node_modules', 'vitest', 'vitest.mjs');
   const config = path.join(distFolder, 'tools/mutants/mutantTests.js');
-  const options = ['--root', projectFolder, '--config', config, '--reporter', 'json', ...flags];
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), 'raftchart-mutant-'));
+  const report = path.join(folder.path, 'report.json');
+  const options = ['--root', projectFolder, '--config', config, ...flags];
+  options.push('--reporter', 'json', '--outputFile', report);
   const child = spawn(process.execPath, [vitest, 'run', ...options, ...files], {
     env: { ...process.env, [mutantVariable]: JSON.stringify(changes) },
-    stdio: ['ignore', 'pipe', 'ignore'],
+    stdio: 'ignore',
     timeout: testTimeoutMs,
   });
-  let output = '';
-  child.stdout.on('data', (bytes: Buffer) => {
-    output += bytes.toString();
-  });
   await new Promise((resolve) => child.once('close', resolve));
-  try {
-    const { numTotalTests, numFailedTests } = JSON.parse(output.slice(output.indexOf('{')));
-    return numTotalTests > 0 ? numFailedTests : undefined;
-  } catch {
-    return undefined;
-  }
+  if (!existsSync(report)) return undefined;
+  const { numTotalTests, numFailedTests } = JSON.parse(readFileSync(report, 'utf8'));
+  return numTotalTests > 0 ? numFailedTests : undefined;
 }
