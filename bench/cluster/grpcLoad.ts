@@ -276,9 +276,10 @@ class GrpcProtocol implements LoadProtocol {
     payload: Uint8Array,
     replies: Uint8Array[],
   ): void {
-    if (type === frameType.resetStream || type === frameType.goAway) {
-      throw new Error(`etcd ended ${type === frameType.goAway ? 'the connection' : 'a call'}`);
-    }
+    if (type === frameType.goAway) throw new Error('etcd ended the connection');
+    // A server may reset a stream with the code 0 after its whole response (RFC 9113 §8.1).
+    if (type === frameType.resetStream && readUint31(payload, 0) !== 0)
+      throw new Error(`etcd ended a call with the HTTP/2 error ${readUint31(payload, 0)}`);
     if (type === frameType.windowUpdate && streamId === 0)
       this.#sendWindow += readUint31(payload, 0);
     if ((flags & ackFlag) !== 0) return;
