@@ -12,6 +12,28 @@ export interface LongText {
   toString(): string;
 }
 
+/** A string that is encoded only if it is read. Measuring it allocates no memory. */
+export class LongString implements LongText {
+  readonly #text: string;
+  #byteLength: number | undefined;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  get byteLength(): number {
+    return (this.#byteLength ??= transientUtf8Of(this.#text).length);
+  }
+
+  writeUtf8(target: Uint8Array, start: number): void {
+    encoder.encodeInto(this.#text, target.subarray(start));
+  }
+
+  toString(): string {
+    return this.#text;
+  }
+}
+
 /** A text, or its parts. No part ends within a surrogate pair. */
 export type RawText = string | readonly (LongText | string)[];
 

@@ -3,13 +3,14 @@ import { JsonText, type LongText, rawJson } from '../../../../actors/wire/rawJso
 import type { BatchResult, InstanceResult } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { type StateText, textIn } from '../../model/state/patchedText.js';
+import { replyPartOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
 
 export class BatchResultBuilder {
   readonly #fields: Pick<BatchResult, 'index' | 'at'>;
   readonly #indexJson: string;
   readonly #atJson: string;
-  /** The results up to the latest patched state, and those after it. */
+  /** The results up to the latest long state, and those after it. */
   readonly #parts: (LongText | string)[] = [];
   #json = '';
 
@@ -42,12 +43,12 @@ export class BatchResultBuilder {
     return rawJson<BatchResult>(json, ['index', 'at', 'results'], this.#fields);
   }
 
-  #appendAround(start: string, state: StateText, end: string): void {
+  #appendAround(start: string, text: StateText, end: string): void {
     this.#append(`${start},"snapshot":`);
-    // The text of a large state ends in a space.
-    if (typeof state === 'string') this.#json += state.trimEnd() + end;
+    const state = replyPartOf(text);
+    if (typeof state === 'string') this.#json += state + end;
     else {
-      this.#parts.push(this.#json, state.trimEnd());
+      this.#parts.push(this.#json, state);
       this.#json = end;
     }
   }
@@ -65,7 +66,7 @@ export function changeResultOf(
   at: number,
 ): InstanceResult {
   const start = `{"index":${index},"version":${revision},"snapshot":`;
-  const state = textIn(draft).trimEnd();
+  const state = replyPartOf(textIn(draft));
   const fields = `,"at":${at},"handled":${draft.handled}${replyFieldOf(draft.replyJson)}`;
   const end = fields + endOf(machinesVersion);
   return new JsonText(

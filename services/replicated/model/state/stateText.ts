@@ -1,6 +1,12 @@
 /** Reads the stored JSON of a state without parsing its context, which few readers need. */
 
-import { JsonText, type RawText, rawJson } from '../../../../actors/wire/rawJson.js';
+import {
+  JsonText,
+  LongString,
+  type LongText,
+  type RawText,
+  rawJson,
+} from '../../../../actors/wire/rawJson.js';
 import { type PackedState, parseState } from '../packing/packedState.js';
 import type { Instance } from './instance.js';
 import { labelOf, labelOfInstance } from './instanceIndex.js';
@@ -10,7 +16,7 @@ export type StateHead = Pick<PackedState, 'status' | 'value'>;
 
 const heads = new Map<string, StateHead>();
 const headsMax = 1_024;
-/** A longer state is parsed only when one of its fields is read. */
+/** A longer state is parsed only when one of its fields is read, and encoded when its reply is. */
 const parsedLengthMax = 1_024;
 const stateFields = [
   ...'status value context output error history order childIds finishedWork'.split(' '),
@@ -19,7 +25,10 @@ const stateFields = [
 
 /** Returns the status and the value of a state. Equal states share the object: never change it. */
 export function headOf(text: StateText): StateHead {
-  const label = labelOf(text);
+  return headOfLabel(labelOf(text));
+}
+
+function headOfLabel(label: string): StateHead {
   let head = heads.get(label);
   if (head !== undefined) return head;
   if (heads.size === headsMax) heads.clear();
@@ -40,11 +49,18 @@ export function unparsedStateOf(text: StateText): PackedState {
   return new JsonText(rawTextOf(text)) as unknown as PackedState;
 }
 
-/** The text of a large state ends in a space. */
 function rawTextOf(text: StateText): RawText {
-  return typeof text === 'string' ? text.trimEnd() : [text.trimEnd()];
+  const part = replyPartOf(text);
+  return typeof part === 'string' ? part : [part];
 }
 
+/** Returns a state as a part of a reply, without the space that ends a large one. */
+export function replyPartOf(text: StateText): LongText | string {
+  const part = text.trimEnd();
+  return typeof part === 'string' && part.length > parsedLengthMax ? new LongString(part) : part;
+}
+
+/** Like {@link headOf}, but does not build the text of an idle instance. */
 export function statusAndValueOf(instance: Instance): StateHead {
-  return JSON.parse(`${labelOfInstance(instance)}}`) as StateHead;
+  return headOfLabel(labelOfInstance(instance));
 }
