@@ -54,6 +54,8 @@ import type { CoreParts } from './timers.js';
  */
 const messageWorkPerBatchMax = 8 * limits.workPerEntryMax;
 
+type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
+
 export class ClientEvents {
   protected readonly parts: CoreParts;
 
@@ -209,31 +211,23 @@ export class ClientEvents {
     // Without an admitted step, a rejection that the id would remember needs the memory itself.
     if (leavesIdToStep && !draft && outcomes.some((it) => 'error' in it && this.isFinal(it)))
       this.receipts.reserve(logTimeMs);
-    const created = isCreated || receipt?.created === true ? { created: true as const } : {};
+    const created = isCreated || receipt?.created === true;
     if (id !== undefined) {
       const isIgnored = draft?.handled === false && (draft.isOnlyCreated ?? !draft.isChanged);
       const unknownType =
         isIgnored && draft?.replyJson === undefined ? this.unknownTypeOf(command) : undefined;
-      const marks = {
-        ...(unknownType !== undefined && { unknownType }),
-        ...(digest && { digest }),
-      };
-      const added = { address, id, at: logTimeMs, index, outcomes, ...created, ...marks };
+      const added: Mutable<Receipt> = { address, id, at: logTimeMs, index, outcomes };
+      if (created) added.created = true;
+      if (unknownType !== undefined) added.unknownType = unknownType;
+      if (digest !== undefined) added.digest = digest;
       this.#remember(added, receipt, this.isBrief(command));
     }
     const instance = isBatched || !this.needsReplies ? store.get(address) : undefined;
-    if (instance !== undefined && instance.reason === undefined) {
-      const { version: revision } = instance;
-      return {
-        index,
-        outcomes,
-        at: logTimeMs,
-        version: revision,
-        ...created,
-        ...context.tagOf(instance),
-      };
-    }
-    return { index, outcomes, ...created, ...this.#currentView(command, address, draft) };
+    const view =
+      instance !== undefined && instance.reason === undefined
+        ? { at: logTimeMs, version: instance.version, ...context.tagOf(instance) }
+        : this.#currentView(command, address, draft);
+    return created ? { index, outcomes, created, ...view } : { index, outcomes, ...view };
   }
 
   /** Throws if the log's semantics do not allow a command. */
@@ -403,7 +397,9 @@ export class ClientEvents {
   #remember(receipt: Receipt, earlier: Receipt | undefined, isBrief: boolean): void {
     const { outcomes } = receipt;
     const count = outcomes.findLastIndex((it) => !('error' in it) || this.isFinal(it)) + 1;
-    const kept = { ...receipt, outcomes: truncateErrors(outcomes.slice(0, count)) };
+    const kept = outcomes.some((it) => 'error' in it)
+      ? { ...receipt, outcomes: truncateErrors(outcomes.slice(0, count)) }
+      : receipt;
     if (count === outcomes.length) this.#store(kept, isBrief);
     else if (count > (earlier?.outcomes.length ?? 0) || (receipt.created && !earlier))
       this.#store({ ...kept, isPartial: true }, isBrief);

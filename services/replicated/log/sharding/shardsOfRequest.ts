@@ -1,11 +1,19 @@
 /** Determines which shards a command or query of replicated machines accesses. */
 
-import { fromStored } from '../../model/state/commandCodec.js';
+import { storedKindOf } from '../../model/state/commandCodec.js';
 import { addressOf } from '../../model/state/instance.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
-import type { SystemCommand } from '../../model/systemCommand.js';
 
-const kindsWithKey = ['send', 'retry', 'forget', 'repair', 'catchUp', 'erase', undefined];
+const kindsWithKey = new Set<unknown>([
+  undefined,
+  'send',
+  'retry',
+  'forget',
+  'repair',
+  'catchUp',
+  'erase',
+]);
+const deliveryKinds = new Set<unknown>(['deliver', 'deliverExtended', 'deliverAsks']);
 
 /** Returns the shard of an instance, from 0 to 255. */
 export function shardOf(machine: string, key: string): number {
@@ -17,25 +25,13 @@ export function shardOf(machine: string, key: string): number {
  * such as a scan. Such requests skip the shards that the group does not serve.
  */
 export function shardsOfRequest(request: unknown): readonly number[] {
-  const command = fromStored(request) as SystemCommand | undefined;
-  const isDelivery =
-    command?.kind === 'deliver' ||
-    command?.kind === 'deliverExtended' ||
-    command?.kind === 'deliverAsks';
-  if (isDelivery && Array.isArray(command.messages)) {
-    return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
-  }
-  if (command?.kind === 'linkWait') return [shardOfAddress(String(Object(command).to))];
-  if (command?.kind === 'batch' && Array.isArray(command.commands)) {
-    const shards = command.commands.map((item) =>
-      shardOf(String(item?.machine), String(item?.key)),
-    );
-    return [...new Set(shards)];
-  }
-  const isGroupWide = !kindsWithKey.includes(command?.kind);
-  const { machine, key } = Object(request) as {
-    readonly machine?: unknown;
-    readonly key?: unknown;
-  };
-  return isGroupWide || typeof key !== 'string' ? [] : [shardOf(String(machine), key)];
+  const kind = storedKindOf(request);
+  const { machine, key, to, messages, commands } = Object(request) as Record<string, unknown>;
+  if (kindsWithKey.has(kind)) return typeof key === 'string' ? [shardOf(String(machine), key)] : [];
+  if (deliveryKinds.has(kind) && Array.isArray(messages))
+    return [...new Set(messages.map((message) => shardOfAddress(String(message?.to))))];
+  if (kind === 'linkWait') return [shardOfAddress(String(to))];
+  if (kind === 'batch' && Array.isArray(commands))
+    return [...new Set(commands.map((item) => shardOf(String(item?.machine), String(item?.key))))];
+  return [];
 }

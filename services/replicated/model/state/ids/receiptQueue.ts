@@ -9,13 +9,7 @@
  * Invariant: no replicated result depends on where segments begin, which differs between servers.
  */
 import type { IdHash } from './idHash.js';
-import {
-  lengthAt,
-  plainRecordBytes,
-  type RecordReplacer,
-  timeAt,
-  viewOf,
-} from './receiptRecord.js';
+import { lengthAt, plainRecordBytes, type RecordReplacer, timeAt } from './receiptRecord.js';
 
 /** A slot has a record's offset plus 1 in its low bits, and a part of its hash in the others. */
 const offsetMask = 0x3f_ffff;
@@ -96,7 +90,8 @@ export class ReceiptQueue {
     const { length } = records;
     const segments = this.#segments;
     const last = segments.at(-1);
-    if (last === undefined || last.isBorrowed) segments.push(createSegment(length, count));
+    if (last === undefined || last.isBorrowed)
+      segments.push(createSegment(length, count, last !== undefined));
     else if (last.freeSlots < count || last.end + length > last.bytes.length) {
       const canGrow = (last.end - last.start + length) * (1 + growthFraction / 2) < segmentBytesMax;
       segments.push(
@@ -192,18 +187,34 @@ function replaceIn(segment: Segment, replace: RecordReplacer, countMax: number):
   return { runs, count };
 }
 
+const poolBytes = 64 * 1024;
+let pool = { buffer: new ArrayBuffer(0), usedBytes: 0 };
+
+/**
+ * Returns zeroed memory, at an offset that is a multiple of 4. A view adds a segment for almost
+ * each of its records, and lives briefly, so those segments share buffers, which are slow to create.
+ */
+function allocate(length: number, isForView: boolean): readonly [ArrayBuffer, offset: number] {
+  if (!isForView || length > poolBytes / 8) return [new ArrayBuffer(length), 0];
+  if (pool.usedBytes + length > pool.buffer.byteLength)
+    pool = { buffer: new ArrayBuffer(poolBytes), usedBytes: 0 };
+  const offset = pool.usedBytes;
+  pool.usedBytes += 4 * Math.ceil(length / 4);
+  return [pool.buffer, offset];
+}
+
 /** Returns an empty segment with room for somewhat more than these records. */
-function createSegment(length: number, count: number): Segment {
+function createSegment(length: number, count: number, isForView = false): Segment {
   const wanted = Math.floor(length * (1 + growthFraction)) + spareRecordsMin * plainRecordBytes;
   const capacity = Math.max(length, Math.min(wanted, segmentBytesMax));
   let slotCount = 8;
   while (slotCount * loadMax < (count * capacity) / length) slotCount *= 2;
-  const buffer = new ArrayBuffer(4 * slotCount + capacity);
-  const bytes = new Uint8Array(buffer, 4 * slotCount);
+  const [buffer, offset] = allocate(4 * slotCount + capacity, isForView);
+  const recordsOffset = offset + 4 * slotCount;
   return {
-    bytes,
-    view: viewOf(bytes),
-    slots: new Int32Array(buffer, 0, slotCount),
+    bytes: new Uint8Array(buffer, recordsOffset, capacity),
+    view: new DataView(buffer, recordsOffset, capacity),
+    slots: new Int32Array(buffer, offset, slotCount),
     start: 0,
     end: 0,
     count: 0,

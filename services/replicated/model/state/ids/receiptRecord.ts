@@ -57,15 +57,20 @@ const scratch = new Uint8Array(plainRecordBytes + digestBytes);
 const plainScratch = scratch.subarray(0, plainRecordBytes);
 const scratchView = viewOf(scratch);
 
+const headFields = new Set(['address', 'id', 'at', 'index', 'outcomes', 'created', 'digest']);
+
 /** The result is valid until the next call. */
 export function encodeReceipt(hash: IdHash, receipt: Receipt, isErased = false): Uint8Array {
-  const { address, id: _id, at, index, outcomes, created, digest, ...others } = receipt;
+  const { address, at, index, outcomes, created, digest } = receipt;
   const isHandled = outcomes.some((it) => 'handled' in it && it.handled);
   const areAlike =
     outcomes.length <= 0xff &&
     outcomes.every((it) => 'handled' in it && it.handled === isHandled && sizeOf(it) === 1);
-  const details = areAlike ? others : { ...others, outcomes };
-  const hasDetails = sizeOf(details) > 0;
+  let details: Record<string, unknown> | undefined;
+  for (const name of Object.keys(receipt))
+    if (!headFields.has(name)) (details ??= {})[name] = receipt[name as keyof Receipt];
+  if (!areAlike) (details ??= {})['outcomes'] = outcomes;
+  const hasDetails = details !== undefined;
   for (let word = 0; word < 4; word++) scratchView.setInt32(4 * word, hash[word]!);
   setUint48(scratchView, fields.at, at);
   setUint48(scratchView, fields.index, index);
