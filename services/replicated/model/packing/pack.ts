@@ -447,11 +447,22 @@ function unpackArray(packed: readonly unknown[], path: string, depth: number): u
   let copy: unknown[] | undefined;
   for (let index = 0; index < packed.length; index++) {
     const item = packed[index];
-    if (isPlainLeaf(item)) continue;
+    if (isPlainLeaf(item) || (depth < packedDepthMax && isFlatRecord(item))) continue;
     const value = unpackAt(item, `${path}[${index}]`, depth);
     if (value !== item) (copy ??= packed.slice())[index] = value;
   }
   return copy ?? (packed as unknown[]);
+}
+
+/** Whether unpacking would return a record as it is. Most long lists consist of such records. */
+function isFlatRecord(packed: unknown): boolean {
+  if (typeof packed !== 'object' || Array.isArray(packed) || packed instanceof LazyValue)
+    return false;
+  for (const name in packed) {
+    const isLeaf = isPlainLeaf((packed as Record<string, unknown>)[name]);
+    if (!isLeaf || name[0] === '$' || name === '__proto__') return false;
+  }
+  return true;
 }
 
 function unpackRecord(
