@@ -673,6 +673,17 @@ const componentMutants: readonly Mutant[] = [
     'step/evaluation/lazySteps.all',
   ),
   mutant(
+    'lazy-end-outdated',
+    'A step takes the end of a list from the base, although a patch has changed the list.',
+    ['Lazy Equals Eager'],
+    [
+      'model/state/patchedText.ts',
+      'length !== undefined && this.#unchangedAt(from, length) === start',
+      'length !== undefined',
+    ],
+    'model/state/patchedText',
+  ),
+  mutant(
     'index-lists-out-of-order',
     'An index does not merge the instances of several states in order.',
     ['Lists Match a Full Scan'],

@@ -29,17 +29,27 @@ export function rangeAt(json: string, from: number): Range {
   return { from, to: at + 1, separators };
 }
 
+/** Remembers where the arrays and records of a text end, so that they need no second scan. */
+export interface KnownEnds {
+  endOf(from: number): number | undefined;
+  noteEnd(from: number, to: number): void;
+}
+
 /** Returns the field whose name begins at `nameFrom`. */
-function fieldAt(json: string, nameFrom: number): Field {
-  const { from, to, separators } = rangeAt(json, closingQuote(json, nameFrom) + 2);
+function fieldAt(json: string, nameFrom: number, known: KnownEnds | undefined): Field {
+  const from = closingQuote(json, nameFrom) + 2;
+  const end = known?.endOf(from);
+  if (end !== undefined) return { nameFrom, from, to: end, separators: undefined };
+  const { to, separators } = rangeAt(json, from);
+  if (separators !== undefined) known?.noteEnd(from, to);
   return { nameFrom, from, to, separators };
 }
 
 /** Returns the fields of the record that begins at `from`. */
-export function fieldsAt(json: string, from: number): Field[] {
+export function fieldsAt(json: string, from: number, known?: KnownEnds): Field[] {
   const fields: Field[] = [];
   for (let at = from; json[at] !== '}' && json[at + 1] === '"'; at = fields.at(-1)!.to)
-    fields.push(fieldAt(json, at + 1));
+    fields.push(fieldAt(json, at + 1, known));
   return fields;
 }
 

@@ -4,12 +4,20 @@
  *
  * The long arrays and records of the root's context are lazy (`lazyValue.ts`). Touching a list
  * makes its items lazy, and touching a record makes its long fields lazy. Their positions come from
- * scanning the text, so nothing is kept between steps, and nothing can be out of date.
+ * scanning the text. Only an immutable base remembers any of them, so none can be out of date.
  *
  * A field of the context is parsed at once if it holds a shared object, an actor or an error,
  * because restoring those affects more than the field.
  */
-import { type Field, fieldsAt, nameOf, type Range, rangeAt, startOfField } from './jsonRanges.js';
+import {
+  type Field,
+  fieldsAt,
+  type KnownEnds,
+  nameOf,
+  type Range,
+  rangeAt,
+  startOfField,
+} from './jsonRanges.js';
 import { type LazySource, LazyValue } from './lazyValue.js';
 import { unpack } from './pack.js';
 import { type PackedState, parseState } from './packedState.js';
@@ -24,6 +32,8 @@ export interface LazyLengths {
 /** Each level scans its part of the text again, so deeper values are parsed with their holder. */
 const lazyDepthMax = 4;
 const eagerTags = /\$(?:actor|error)":/u;
+/** Searching for one character is many times faster than the pattern. */
+const hasEagerTag = (json: string): boolean => json.includes('$') && eagerTags.test(json);
 
 type Fields = Record<string, unknown>;
 
@@ -36,8 +46,10 @@ export class LazyState implements LazySource {
   #isBroken = false;
   readonly #text: string;
   readonly #lengths: LazyLengths;
+  readonly #knownEnds: KnownEnds | undefined;
 
-  constructor(text: string, lengths: LazyLengths) {
+  constructor(text: string, lengths: LazyLengths, knownEnds?: KnownEnds) {
+    this.#knownEnds = knownEnds;
     this.#text = text;
     this.#lengths = lengths;
   }
@@ -47,7 +59,7 @@ export class LazyState implements LazySource {
     const text = this.#text;
     const from = startOfField(text, 'context');
     if (from === undefined || text[from] !== '{' || !this.#isPlainAt(from)) return undefined;
-    const fields = this.#longFieldsAt(from).filter((it) => !eagerTags.test(this.#jsonOf(it)));
+    const fields = this.#longFieldsAt(from).filter((it) => !hasEagerTag(this.#jsonOf(it)));
     if (fields.length === 0) return undefined;
     const state = parseState(this.#without(fields, 0, text.length));
     const sharedPaths = state.shared?.flat().filter(([first]) => first === 'context') ?? [];
@@ -139,7 +151,7 @@ export class LazyState implements LazySource {
   }
 
   #longFieldsAt(start: number): Field[] {
-    return fieldsAt(this.#text, start).filter(
+    return fieldsAt(this.#text, start, this.#knownEnds).filter(
       ({ from, to }) => to - from >= this.#lengths.fieldLengthMin && this.#isPlainAt(from),
     );
   }

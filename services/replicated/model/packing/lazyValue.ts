@@ -27,6 +27,13 @@ function touchForInspection(this: object): object {
   return this;
 }
 
+/** Spreads a list without calling a trap twice for each item. An iterator never shows its array. */
+function values(this: object): ArrayIterator<unknown> {
+  const lazy = (this as Record<symbol, unknown>)[self];
+  const isProxy = lazy instanceof LazyValue && lazy.proxy === this;
+  return Array.prototype.values.call(isProxy ? lazy.touch() : this);
+}
+
 /** The methods below `touch` are the traps of the proxy. */
 export class LazyValue implements ProxyHandler<object> {
   readonly source: LazySource;
@@ -70,7 +77,9 @@ export class LazyValue implements ProxyHandler<object> {
   }
 
   get(_: object, key: string | symbol, receiver: unknown): unknown {
-    return key === self ? this : Reflect.get(this.touch(), key, receiver);
+    if (key === self) return this;
+    const value: unknown = Reflect.get(this.touch(), key, receiver);
+    return key === Symbol.iterator && value === Array.prototype.values ? values : value;
   }
 
   set(_: object, key: string | symbol, value: unknown, receiver: unknown): boolean {

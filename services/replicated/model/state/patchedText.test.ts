@@ -4,6 +4,8 @@ import { attachSearch } from '../../leader/searchHooks.js';
 import { replicate } from '../../replicate.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 import { stateJson } from '../../testSupport/stores.fixture.js';
+import { fieldsAt } from '../packing/jsonRanges.js';
+import { createPatch } from '../packing/textPatch.js';
 import { copyWith, PatchedText, patchedOf, patchText, textIn, withText } from './patchedText.js';
 
 const json = stateJson('é😀'.repeat(6_000));
@@ -15,6 +17,21 @@ it('a copy of a holder has no stale text, and only `copyWith` keeps the patched 
   expect(patchedOf(copyWith(holder, { n: 2 }))).toBe(text);
   expect({ ...copyWith(holder, { n: 2 }) }).toEqual({ n: 2, text: json });
   expect(() => Object.assign(holder, { text: '{}' })).toThrow(TypeError);
+});
+
+it('the end of a list is known after a patch only if the patch has left the list alone', () => {
+  const lines = Array.from({ length: 2_000 }, (_, id) => ({ id, note: 'é😀' }));
+  const before = JSON.stringify({ count: 9, lines });
+  const text = PatchedText.of(before) as PatchedText;
+  fieldsAt(before, 0, text);
+  const knownEndAfter = (value: object) => {
+    const after = JSON.stringify(value);
+    const end = (text.patched(createPatch(before, after)) as PatchedText).endOf(after.indexOf('['));
+    return end && after.slice(end - 2);
+  };
+  expect(knownEndAfter({ count: 10, lines, last: 1 })).toBe('}],"last":1}');
+  for (const changed of [[...lines, 1], lines.slice(0, -1), lines.with(900, { id: 0, note: '' })])
+    expect(knownEndAfter({ count: 9, lines: changed })).toBeUndefined();
 });
 
 it('a text with a lone surrogate stays a string', () => {

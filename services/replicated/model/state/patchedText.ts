@@ -19,6 +19,7 @@ import {
   transientBytes,
   transientUtf8Of,
 } from '../../../../actors/wire/utf8.js';
+import type { KnownEnds } from '../packing/jsonRanges.js';
 import { applyPatch, type TextPatch } from '../packing/textPatch.js';
 import { Utf8Base } from './utf8Base.js';
 
@@ -42,11 +43,13 @@ const [partsMax, wasteFractionMax] = [48, 1 / 8];
 /** The memory of a text's objects and of its buffer's header, and that of a part of its patch. */
 const [objectBytes, partBytes] = [640, 16];
 const prefixLength = 64;
+/** A base remembers the ends of this many values, each of at least this length. */
+const [knownEndsMax, knownLengthMin] = [16, 1_024];
 
 /** The latest string that was built, because a step may read its state several times. */
 let latest: { readonly source: PatchedText; readonly text: string } | undefined;
 
-export class PatchedText implements LongText {
+export class PatchedText implements LongText, KnownEnds {
   readonly length: number;
   readonly byteLength: number;
   readonly #base: Utf8Base;
@@ -123,6 +126,28 @@ export class PatchedText implements LongText {
       text += typeof part === 'string' ? part : this.#base.slice(part, parts[++index] as number);
     }
     return text;
+  }
+
+  /** An array or a record ends where it does in the base, if no patch has changed any part of it. */
+  endOf(from: number): number | undefined {
+    const known = this.#base.valueLengths;
+    const start = known && this.#unchangedAt(from, 1);
+    const length = start === undefined ? undefined : known!.get(start);
+    const isUnchanged = length !== undefined && this.#unchangedAt(from, length) === start;
+    return isUnchanged ? from + length : undefined;
+  }
+
+  noteEnd(from: number, to: number): void {
+    const start = to - from < knownLengthMin ? undefined : this.#unchangedAt(from, to - from);
+    if (start === undefined) return;
+    const known = (this.#base.valueLengths ??= new Map());
+    if (known.size < knownEndsMax) known.set(start, to - from);
+  }
+
+  /** Returns the position of a range in the base, if the whole range comes from one place there. */
+  #unchangedAt(from: number, length: number): number | undefined {
+    const [start, end] = this.#select(from, from + length, []);
+    return typeof start === 'number' && end === start + length ? start : undefined;
   }
 
   trimEnd(): LongText {

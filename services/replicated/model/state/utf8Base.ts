@@ -9,6 +9,8 @@ export class Utf8Base {
   readonly length: number;
   /** A cache of `pickFields.ts`, with one number for each block of the bytes. */
   blockSummaries: number[] | undefined;
+  /** A cache of `patchedText.ts`: the lengths of a few arrays and records, by their positions. */
+  valueLengths: Map<number, number> | undefined;
   /** The cursor at each 128th position. Undefined if the text is ASCII. */
   readonly #marks: number[] | undefined;
 

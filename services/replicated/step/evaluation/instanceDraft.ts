@@ -9,6 +9,7 @@ import { type PackedState, parseState, stringifyState } from '../../model/packin
 import { dataOf, withSharedPaths } from '../../model/packing/sharedObjects.js';
 import { Rejection } from '../../model/rejection.js';
 import { type Activity, emptyList, parseAddress, type Timer } from '../../model/state/instance.js';
+import { patchedOf } from '../../model/state/patchedText.js';
 import type {
   ComputedDraft,
   Delivery,
@@ -83,7 +84,7 @@ export function stepDraft(
     const kind = `${machine}/${Object(delivery.event).type}`;
     const run = (state: PackedState): StepResult =>
       runner.deliver(from(state), semantics.copy(delivery), stepContext);
-    result = lazySteps.tryStep({ kind, text, semantics, run });
+    result = lazySteps.tryStep({ kind, text, knownEnds: patchedOf(base), semantics, run });
   }
   result ??= runner.deliver(
     from(semantics.migrateForStep(versionCode, versionedStateOf(base), stepContext)),

@@ -4,6 +4,8 @@ import { assign, createMachine, emit, enqueueActions, fromPromise, raise, sendTo
 import type { Dice } from '../../../../testSupport/runs/dice.js';
 import { checkEqual, demand } from '../../../../testSupport/runs/programChecks.js';
 import { pack } from '../../model/packing/pack.js';
+import { createPatch } from '../../model/packing/textPatch.js';
+import { patchText, textIn, withText } from '../../model/state/patchedText.js';
 import type { Draft, DraftBase } from '../../model/stepResult.js';
 import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { LazyComparison, lazyLaw } from '../../testSupport/lazyEqualsEager.fixture.js';
@@ -222,6 +224,11 @@ function outcomeOf(step: () => Draft): { draft?: Draft; seen: unknown } {
   }
 }
 
+/** Keeps a long text as a server does: as a patch against a base, which remembers positions. */
+function storedAfter(base: DraftBase, { text, ...fields }: Draft): DraftBase {
+  return withText(fields, patchText(textIn(base), createPatch(base.text, text)));
+}
+
 /** Steps one instance through the events both ways. Returns how many steps were lazy. */
 export function compareSteps(
   events: readonly LedgerEvent[],
@@ -243,7 +250,7 @@ export function compareSteps(
       );
       demand(lazyLaw.law, comparison.difference === undefined, () => comparison.difference!);
       checkEqual(`the result of ${event.type} ${event.name}`, lazy.seen, eager.seen, lazyLaw.law);
-      base = lazy.draft ?? base;
+      base = lazy.draft === undefined ? base : storedAfter(base, lazy.draft);
     }
   } finally {
     comparison.stop();

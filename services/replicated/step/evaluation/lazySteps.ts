@@ -11,6 +11,7 @@
  */
 import { fnvOfText } from '../../../../actors/wire/fnv.js';
 import { rawJson } from '../../../../actors/wire/rawJson.js';
+import type { KnownEnds } from '../../model/packing/jsonRanges.js';
 import { type LazyLengths, LazyState } from '../../model/packing/lazyState.js';
 import { LazyValue } from '../../model/packing/lazyValue.js';
 import { setLazySource } from '../../model/packing/pack.js';
@@ -49,6 +50,7 @@ export interface LazyStep {
   /** The machine and the type of the event. Steps of one kind tend to touch the same parts. */
   readonly kind: string;
   readonly text: string;
+  readonly knownEnds: KnownEnds | undefined;
   readonly semantics: StepSemantics;
   readonly run: (state: PackedState) => StepResult;
 }
@@ -69,7 +71,7 @@ export class LazySteps {
       counts[slot]!--;
       return undefined;
     }
-    const source = new LazyState(step.text, lazySettings);
+    const source = new LazyState(step.text, lazySettings, step.knownEnds);
     const result = stepLazily(source, step);
     if (result === undefined || source.parsedLength >= parsedFractionMax * source.lazyLength)
       counts[slot] = lazySettings.eagerStepsAfterLoss;
