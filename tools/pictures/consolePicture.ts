@@ -38,7 +38,9 @@ try {
   );
   for (const logic of orders) await logic.start();
   for (const logic of orders.slice(0, 30)) await logic.execute({ type: 'pay' });
-  for (const logic of orders.slice(3, 22)) await logic.execute({ type: 'ship' });
+  // One of these orders is still being charged.
+  for (const logic of orders.slice(3, 22))
+    await logic.execute({ type: 'ship' }, { rejectUnhandled: false });
   await writeScreenshot('console.png', { width: 1_320, height: 750 }, async (page) => {
     await page.goto(`http://127.0.0.1:${port}/#actors?machine=order&key=1004`);
     await page.getByText('the bank is busy').first().waitFor();
