@@ -79,7 +79,8 @@ export class LazyValue implements ProxyHandler<object> {
   get(_: object, key: string | symbol, receiver: unknown): unknown {
     if (key === self) return this;
     const value: unknown = Reflect.get(this.touch(), key, receiver);
-    return key === Symbol.iterator && value === Array.prototype.values ? values : value;
+    const isIteration = key === Symbol.iterator || key === 'values';
+    return isIteration && value === Array.prototype.values ? values : value;
   }
 
   set(_: object, key: string | symbol, value: unknown, receiver: unknown): boolean {

@@ -4,7 +4,11 @@
  */
 
 import { DeferredAnswer, SessionTable } from '../../../../actors/applying/sessions.js';
-import { DeferredBytes, encodeDeferred } from '../../../../actors/wire/rawJson.js';
+import {
+  DeferredBytes,
+  encodeDeferred,
+  stringifyWithRawJson,
+} from '../../../../actors/wire/rawJson.js';
 import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import {
   interleave,
@@ -148,9 +152,9 @@ function checkReply(dice: Dice, store: InstanceStore, draft: Draft): void {
     batch.addChange(it, store);
     return batch.finish();
   };
-  const expected = encodeDeferred(replyOf({ ...draft, replyJson })) as Uint8Array;
+  const expected = encoder.encode(stringifyWithRawJson(replyOf({ ...draft, replyJson })));
   const bytes = encodeDeferred(replyOf(copyWith(draft, { replyJson })));
-  checkSame('a deferral', bytes instanceof DeferredBytes, patchedOf(draft) !== undefined);
+  checkSame('a deferral', bytes instanceof DeferredBytes, draft.text.trimEnd().length > 1_024);
   if (!(bytes instanceof DeferredBytes)) return;
   const [actual, plain] = [new DeferredAnswer(2, bytes), { threw: false, bytes: expected }].map(
     (answer) => {

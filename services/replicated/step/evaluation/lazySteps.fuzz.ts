@@ -136,6 +136,8 @@ export const changes: Record<string, (context: any, n: number) => object | undef
       c.selected?.[0] instanceof Declined,
       Object.prototype.toString.call(c.cart.lines),
       Object.isFrozen(c.byId),
+      c.lines[Symbol.iterator] === c.lines.values,
+      c.lines.values.call([7]).next().value,
     ],
   }),
   keys: (c, n) => ({
