@@ -128,7 +128,7 @@ export class PatchedText implements LongText, KnownEnds {
     return text;
   }
 
-  /** An array or a record ends where it does in the base, if no patch has changed any part of it. */
+  /** An array or a record ends where it does in the base, unless a patch has changed it. */
   endOf(from: number): number | undefined {
     const known = this.#base.valueLengths;
     const start = known && this.#unchangedAt(from, 1);

@@ -192,7 +192,7 @@ let pool = { buffer: new ArrayBuffer(0), usedBytes: 0 };
 
 /**
  * Returns zeroed memory, at an offset that is a multiple of 4. A view adds a segment for almost
- * each of its records, and lives briefly, so those segments share buffers, which are slow to create.
+ * each of its records, and lives briefly. Those segments share buffers, which are slow to create.
  */
 function allocate(length: number, isForView: boolean): readonly [ArrayBuffer, offset: number] {
   if (!isForView || length > poolBytes / 8) return [new ArrayBuffer(length), 0];
