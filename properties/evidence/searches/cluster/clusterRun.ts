@@ -12,6 +12,7 @@ import {
 import { SimulatedInterrupter } from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { Dice } from '../../../../testSupport/runs/dice.js';
 import { assertNothingLingers } from '../../../../testSupport/runs/nodeLeftovers.js';
+import { seedPlatformRandom } from '../../../../testSupport/runs/nodePlatformRandom.js';
 import { patient, Violated } from '../../../../testSupport/runs/programChecks.js';
 import type { Case } from '../../../search/campaign.js';
 import { type FaultContext, type HostedFault, hostedFaults } from './faults.js';
@@ -111,7 +112,11 @@ export class ClusterRun {
       ...this.#schedule.budgets,
     });
     const restoreLimits = overrideLimits(limits);
-    const run = await this.#cluster.run(() => this.#main()).finally(restoreLimits);
+    const restoreRandom = seedPlatformRandom(this.#seed);
+    const run = await this.#cluster
+      .run(() => this.#main())
+      .finally(restoreRandom)
+      .finally(restoreLimits);
     const violations = run.violations.map((it) => ({
       ...it,
       law: it.law === hangLaw ? ([...this.#running][0]?.law ?? it.law) : it.law,

@@ -102,7 +102,10 @@ const busy: ClusterSchedule = {
 };
 
 it('replays a run exactly', async () => {
-  const play = async () => (await search.play({ schedule: busy, seed: 1 })).digest;
+  // The steps of `values` store random values of the platform.
+  const load = [...busy.load, { at: 0, client: 0, command: { workload: 'values', seed: 1 } }];
+  const schedule = { ...busy, load } as typeof busy;
+  const play = async () => (await search.play({ schedule, seed: 1 })).digest;
   expect(await play()).toBe(await play());
 });
 
