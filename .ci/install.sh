@@ -51,7 +51,7 @@ download_programs() {
   fi
   command -v docker-compose >/dev/null ||
     micromamba create -y -q -p "$scratch/deploy/compose" -c conda-forge docker-compose >/dev/null 2>&1 || true
-  npm install --prefix "$scratch/deploy" --no-audit --no-fund kubernetes-models >/dev/null 2>&1 || true
+  npm install --prefix "$scratch/deploy" --no-audit --no-fund kubernetes-models@5 >/dev/null 2>&1 || true
   for program in nginx promtool systemd-analyze docker-compose; do
     command -v "$program" >/dev/null || echo "$program is not available: continuing without it"
   done

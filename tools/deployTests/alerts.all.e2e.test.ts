@@ -167,7 +167,8 @@ scenario('ClientsRejected CertificateExpiring', async (site) => {
     writeFileSync(path.join(folder, name), text);
     return `--tls-${name}=${path.join(folder, name)}`;
   });
-  const [server] = await site.startGroup(1, ...withMachines, ...flags, '--admin-without-password');
+  flags.push('--admin-without-password', '--http-token=a-token-for-the-console');
+  const [server] = await site.startGroup(1, ...withMachines, ...flags);
   await site.provoke('ClientsRejected', () => fetch(`http://${server.raft}`).catch(ignore));
   const expiryMs = Date.parse(new X509Certificate(cert).validTo);
   site.nowMs = expiryMs - 15 * 86_400_000;

@@ -1,6 +1,5 @@
 /** Validates the files in `deploy` with the tools that read them. A missing tool skips its test. */
 import { spawnSync } from 'node:child_process';
-import { createRequire } from 'node:module';
 import process from 'node:process';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -117,10 +116,10 @@ describe('the files', () => {
   const folder = process.env['KUBERNETES_MODELS'];
   const schemas = { name: 'kubernetes-models in KUBERNETES_MODELS', isInstalled: !!folder };
 
-  it('match the schemas of Kubernetes', needs(schemas), () => {
-    const require = createRequire(`${folder}/`);
+  it('match the schemas of Kubernetes', needs(schemas), async () => {
+    const root = `${folder}/node_modules/kubernetes-models`;
     for (const object of [...kubernetesObjects(), maintenancePod()]) {
-      const models = require(`kubernetes-models/${object.apiVersion}/${object.kind}`);
+      const models = await import(`${root}/${object.apiVersion}/${object.kind}.js`);
       expect(() => new models[object.kind](object).validate(), object.kind).not.toThrow();
     }
   });

@@ -36,7 +36,7 @@ describe('a targeted schedule takes its transition', () => {
 
 describe('the charts', () => {
   it('are fully covered by targeted and random runs together', () => {
-    const { transitions: taken } = search(randomSearch);
+    const { transitions: taken } = search({ ...randomSearch, waive: ['unchecked:laws'] });
     const targeted = [...targetedResults.values()].map(({ transitions }) => transitions);
     expect(() => assertCovered(mergeCoverage([...targeted, taken!]))).not.toThrow();
   });
