@@ -9,13 +9,14 @@
 import assert from 'node:assert';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { minOf } from '../machines/basics/arrays.js';
 import { runAndClose, type Load as StoreLoad } from './cluster/closedLoop.js';
 import { type Contender, raftchartContender, type Workload } from './cluster/measurement.js';
 import { benchKeyCount } from './cluster/workload.js';
 import { processCpuSeconds } from './cpuTime.js';
 import { makeBenchFolder } from './harness/processes.js';
 import { buildRelease, previousRelease } from './harness/release.js';
-import { type Load, measure, type SystemName, withSystems } from './instances/instances.js';
+import { type Load, withSystems } from './instances/instances.js';
 import { event, eventWithId, workflow } from './instances/operations.js';
 import { range, thisCheckout } from './instances/systems/system.js';
 import { printAims, printTargets, type Target } from './instances/targets.js';
@@ -72,7 +73,7 @@ const aims: Readonly<Record<string, number>> = {
 };
 
 const roundCount = 5;
-const storeTurnsPerRound = 10;
+const turnMs = 250;
 const storeWarmUpMs = 3_000;
 const ratioMax = 1.1;
 
@@ -86,7 +87,7 @@ export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
 }
 
 /** Runs only the loads with realistic states. */
-export async function runOrders(print: Print, roundMs = 300): Promise<boolean> {
+export async function runOrders(print: Print, roundMs = 1_250): Promise<boolean> {
   return compareOrders(print, await findBaseline(print), roundMs);
 }
 
@@ -170,41 +171,66 @@ async function storeCosts(first: string, second: string, roundMs: number): Promi
   return costs;
 }
 
-/**
- * Returns each cluster's processor time of an operation in each round, in µs. A round consists of
- * short turns, so that a change of the machine's speed affects all clusters alike. It includes what
- * a cluster does between its turns, such as the rest of a snapshot.
- */
 async function measureStores(
   contenders: readonly Contender[],
   { kind, connections, outstanding }: Workload,
   roundMs: number,
 ): Promise<number[][]> {
-  const sides: { pids: readonly number[]; load: StoreLoad; micros: number[] }[] = [];
+  const loads: StoreLoad[] = [];
   try {
     for (const contender of contenders) {
       const port = await contender.cluster.leaderPort();
-      const load = await contender.generator(connections).open(port, kind, outstanding);
-      sides.push({ pids: contender.cluster.pids, load, micros: [] });
-      await load.run({ ms: storeWarmUpMs });
+      loads.push(await contender.generator(connections).open(port, kind, outstanding));
     }
-    for (const _ of range(roundCount)) {
-      const totals = sides.map((side) => ({
-        ...side,
-        before: processCpuSeconds(side.pids),
-        count: 0,
-      }));
-      for (const turn of range(storeTurnsPerRound)) {
-        for (const total of turn % 2 === 0 ? totals : totals.toReversed())
-          total.count += (await total.load.run({ ms: roundMs / storeTurnsPerRound })).operations;
-      }
-      for (const { pids, micros, before, count } of totals)
-        micros.push((1e6 * (processCpuSeconds(pids) - before)) / count);
-    }
-    return sides.map(({ micros }) => micros);
+    const sides = loads.map((load, n) => ({
+      run: async (ms: number) => (await load.run({ ms })).operations,
+      cpuSeconds: () => Promise.resolve(processCpuSeconds(contenders[n]!.cluster.pids)),
+    }));
+    return await measureInTurns(sides, storeWarmUpMs, roundMs);
   } finally {
-    for (const { load } of sides) load.close();
+    for (const load of loads) load.close();
   }
+}
+
+interface Side {
+  /** Runs the load for at least this time, and returns the number of operations. */
+  run(ms: number): Promise<number>;
+  cpuSeconds(): Promise<number>;
+}
+
+/**
+ * Returns each side's processor time of an operation in each round, in µs. A round includes what a
+ * cluster does between its turns, such as the rest of a snapshot.
+ */
+async function measureInTurns(
+  sides: readonly Side[],
+  warmUpMs: number,
+  roundMs: number,
+): Promise<number[][]> {
+  const readSeconds = () => Promise.all(sides.map((side) => side.cpuSeconds()));
+  const micros = sides.map((): number[] => []);
+  await runInTurns(sides, warmUpMs);
+  for (const _ of range(roundCount)) {
+    const before = await readSeconds();
+    const counts = await runInTurns(sides, roundMs);
+    for (const [n, seconds] of (await readSeconds()).entries())
+      micros[n]!.push((1e6 * (seconds - before[n]!)) / counts[n]!);
+  }
+  return micros;
+}
+
+/**
+ * Runs each side for `totalMs`, and returns its number of operations. The turns are short, so that
+ * a change of the machine's speed affects all sides alike. The side that has run least goes next.
+ */
+async function runInTurns(sides: readonly Side[], totalMs: number): Promise<number[]> {
+  const [elapsedMs, counts] = [sides.map(() => 0), sides.map(() => 0)];
+  for (let leastMs = 0; leastMs < totalMs; leastMs = minOf(elapsedMs)) {
+    const [n, startMs] = [elapsedMs.indexOf(leastMs), performance.now()];
+    counts[n]! += await sides[n]!.run(turnMs);
+    elapsedMs[n]! += performance.now() - startMs;
+  }
+  return counts;
 }
 
 /** Measures the servers together with the client, which uses `connect`. */
@@ -222,9 +248,14 @@ async function actorCosts(
   const megabytes = { raftchart: [] as number[], baseline: [] as number[] };
   await withSystems(systems, async (clients) => {
     for (const [name, load] of Object.entries(loads)) {
-      const results = await measure(clients, load, roundMs, roundCount);
-      const microsOf = (side: SystemName) => results.get(side)!.map((round) => round.totalMicros);
-      costs.push([name, microsOf('raftchart'), microsOf('baseline')]);
+      const [operation, inFlight, warmUpSeconds] = load;
+      for (const client of clients.values()) await client.call('prepare', operation);
+      const sides = [...clients.values()].map((client) => ({
+        run: (ms: number) => client.call('turn', operation, inFlight, ms),
+        cpuSeconds: () => client.call('cpuSeconds'),
+      }));
+      const [own, other] = await measureInTurns(sides, 1_000 * warmUpSeconds, roundMs);
+      costs.push([name, own!, other!]);
       if (loads !== orderLoads || load[0].kind !== 'event') continue;
       for (const [side] of systems)
         megabytes[side].push((await clients.get(side)!.call('residentBytes')) / 1e6);

@@ -14,7 +14,7 @@ import { hasRestate } from './systems/restate.js';
 import { range, rivalsFolder, thisCheckout } from './systems/system.js';
 import { printAims, printTargets } from './targets.js';
 
-export type SystemName = 'raftchart' | 'baseline' | 'no history' | (typeof rivals)[number];
+type SystemName = 'raftchart' | 'baseline' | 'no history' | (typeof rivals)[number];
 type Clients = ReadonlyMap<SystemName, ClientProcess>;
 
 /** raftchart runs every load, beside the `others`. */
@@ -151,7 +151,7 @@ function compare(print: Print, results: Results): boolean {
   ]);
 }
 
-export async function measure(
+async function measure(
   clients: Clients,
   load: Load,
   roundMs: number,

@@ -50,6 +50,10 @@ async function repeat(count: number, operation: (n: number) => Promise<unknown>)
   await Promise.all(range(64).map(loop));
 }
 
+function countOf(operation: Operation, latencies: readonly number[]): number {
+  return latencies.length * (operation.kind === 'children' ? operation.width : 1);
+}
+
 export class Loads {
   readonly #system: System;
   /** How many operations have begun. */
@@ -64,24 +68,15 @@ export class Loads {
   }
 
   async round(operation: Operation, inFlight: number, durationMs: number): Promise<Round> {
-    if (operation.kind === 'event' && !this.#eventCounts.has(operation.to))
-      await repeat(populations[operation.to].count, () => this.#send(operation.to));
-    if (operation.kind === 'start') this.#lines = linesOf(operation.kilobytes);
-    const latencies: number[] = [];
+    await this.prepare(operation);
     const before = this.#usage();
     const startMs = performance.now();
-    const loop = async (): Promise<void> => {
-      for (let nowMs = startMs; nowMs < startMs + durationMs; nowMs = performance.now()) {
-        await this.#run(operation);
-        latencies.push(performance.now() - nowMs);
-      }
-    };
-    await Promise.all(range(inFlight).map(loop));
+    const latencies = await this.#runFor(operation, inFlight, durationMs);
     const seconds = (performance.now() - startMs) / 1_000;
     const after = this.#usage();
     const servers = after.servers - before.servers;
     const total = servers + after.client - before.client;
-    const count = latencies.length * (operation.kind === 'children' ? operation.width : 1);
+    const count = countOf(operation, latencies);
     return {
       perSecond: latencies.length / seconds,
       medianMs: median(latencies),
@@ -89,6 +84,24 @@ export class Loads {
       totalMicros: (1e6 * total) / count,
       otherCores: Math.max(0, after.machine - before.machine - total) / seconds,
     };
+  }
+
+  /** Creates the instances or the input that an operation needs, unless they exist. */
+  async prepare(operation: Operation): Promise<void> {
+    if (operation.kind === 'event' && !this.#eventCounts.has(operation.to))
+      await repeat(populations[operation.to].count, () => this.#send(operation.to));
+    if (operation.kind === 'start') this.#lines = linesOf(operation.kilobytes);
+  }
+
+  /** Runs a prepared operation. Returns how many operations or children have ended. */
+  async turn(operation: Operation, inFlight: number, durationMs: number): Promise<number> {
+    return countOf(operation, await this.#runFor(operation, inFlight, durationMs));
+  }
+
+  /** Returns the processor time of the servers and the client so far, in seconds. */
+  cpuSeconds(): Promise<number> {
+    const { servers, client } = this.#usage();
+    return Promise.resolve(servers + client);
   }
 
   /** Returns the resident memory of all servers. */
@@ -157,6 +170,20 @@ export class Loads {
       restartSeconds,
       restartCpuSeconds: this.#usage().servers,
     };
+  }
+
+  /** Returns the latency of each operation, in ms. */
+  async #runFor(operation: Operation, inFlight: number, durationMs: number): Promise<number[]> {
+    const latencies: number[] = [];
+    const startMs = performance.now();
+    const loop = async (): Promise<void> => {
+      for (let nowMs = startMs; nowMs < startMs + durationMs; nowMs = performance.now()) {
+        await this.#run(operation);
+        latencies.push(performance.now() - nowMs);
+      }
+    };
+    await Promise.all(range(inFlight).map(loop));
+    return latencies;
   }
 
   async #run(operation: Operation): Promise<void> {
