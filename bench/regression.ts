@@ -40,15 +40,15 @@ const actorLoads: Readonly<Record<string, Load>> = {
   'one workflow': [workflow, 1, 2, ['baseline']],
 };
 
-/** Loads with realistic states. */
+/** Loads with realistic states. A warm-up must outlast the snapshot that new instances cause. */
 const orderLoads: Readonly<Record<string, Load>> = {
-  'events, tiny': [eventWithId('small'), 64, 3, ['baseline']],
-  'events, 4 kB': [eventWithId('order'), 64, 1, ['baseline']],
-  'events, 40 kB': [eventWithId('largeOrder'), 64, 1, ['baseline']],
+  'events, tiny': [eventWithId('small'), 64, 6, ['baseline']],
+  'events, 4 kB': [eventWithId('order'), 64, 3, ['baseline']],
+  'events, 40 kB': [eventWithId('largeOrder'), 64, 3, ['baseline']],
   'events, 40 kB, index': [eventWithId('indexedOrder'), 64, 0.5, ['baseline']],
   'events, 40 kB, dates': [eventWithId('datedOrder'), 64, 0.5, ['baseline']],
   'events, 40 kB, appending': [eventWithId('growingOrder'), 64, 0.5, ['baseline']],
-  'events, 4 kB, 20,000 instances': [eventWithId('manyOrders'), 64, 0.5, ['baseline']],
+  'events, 4 kB, 20,000 instances': [eventWithId('manyOrders'), 64, 3, ['baseline']],
   'workflows, among orders': [workflow, 64, 2, ['baseline']],
   'children, 10 a parent': [{ kind: 'children', width: 10 }, 8, 1, ['baseline']],
   'children, 500 a parent': [{ kind: 'children', width: 500 }, 1, 0, ['baseline']],
