@@ -135,8 +135,6 @@ function compare(print: Print, results: Results): boolean {
   printAims(print, [
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 5],
     [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 5],
-    [...ratio('orders, 4 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
-    [...ratio('orders, 40 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('one event', 'medianMs', 'PostgreSQL'), '≤', 1.1],
     [...ratio('one event, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.85],
     [...ratio('workflows', 'perSecond', 'PostgreSQL'), '≥', 2],
@@ -146,6 +144,8 @@ function compare(print: Print, results: Results): boolean {
   ]);
   // The claims of the README.
   return printTargets(print, [
+    [...ratio('orders, 4 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
+    [...ratio('orders, 40 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 3],
   ]);
