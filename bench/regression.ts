@@ -199,6 +199,23 @@ interface Side {
 }
 
 /**
+ * Charges a side only for its own turns. A wide parent takes 0.8.0 so long that the heartbeats of
+ * the waiting side would cost more than its children.
+ */
+function withoutPauses(side: Side): Side {
+  let seconds = 0;
+  return {
+    async run(ms) {
+      const before = await side.cpuSeconds();
+      const count = await side.run(ms);
+      seconds += (await side.cpuSeconds()) - before;
+      return count;
+    },
+    cpuSeconds: () => Promise.resolve(seconds),
+  };
+}
+
+/**
  * Returns each side's processor time of an operation in each round, in µs. A round includes what a
  * cluster does between its turns, such as the rest of a snapshot.
  */
@@ -254,7 +271,8 @@ async function actorCosts(
         run: (ms: number) => client.call('turn', operation, inFlight, ms),
         cpuSeconds: () => client.call('cpuSeconds'),
       }));
-      const [own, other] = await measureInTurns(sides, 1_000 * warmUpSeconds, roundMs);
+      const charged = operation.kind === 'children' ? sides.map(withoutPauses) : sides;
+      const [own, other] = await measureInTurns(charged, 1_000 * warmUpSeconds, roundMs);
       costs.push([name, own!, other!]);
       if (loads !== orderLoads || load[0].kind !== 'event') continue;
       for (const [side] of systems)
