@@ -84,7 +84,7 @@ const peerMutants: readonly Mutant[] = [
     'ids-left-behind',
     'A move leaves behind the ids of the events that a shard has applied.',
     [events],
-    [transferFile, 'isIncluded(shardOfAddress(address))', 'false'],
+    [transferFile, 'store.receipts.linesOfShard(shard)', '[]'],
   ),
   mutant(
     'chunk-skips-record',

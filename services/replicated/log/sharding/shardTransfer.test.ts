@@ -144,6 +144,14 @@ describe('the shard of one instance', () => {
   const give = (store: ReturnType<typeof emptyStore>, bytesMax = 1e6) =>
     exportShards(store, 1, { shards, from: undefined, bytesMax });
 
+  it('takes along the ids that a release before feature level 7 has stored', () => {
+    const [source, target] = [emptyStore(), emptyStore()];
+    const receipt = { address: 'm/k', id: 'a', at: 0, index: 1, outcomes: [{ handled: true }] };
+    source.receipts.texts.add(receipt);
+    importShards(target, give(source).piece, 1);
+    expect(target.receipts.get('m/k', 'a')).toEqual(receipt);
+  });
+
   it('takes its watermarks along, in chunks that end at their size', () => {
     const [source, target] = [emptyStore(), emptyStore()];
     const received = { ...createMessage('m/far', 'm/k', 0), number: 1 };
