@@ -182,3 +182,6 @@ export function unpackActivityInput(
   );
   return unpack(input, 'input', extension);
 }
+
+/** An object while it is being built. */
+export type Writable<T> = { -readonly [Field in keyof T]: T[Field] };

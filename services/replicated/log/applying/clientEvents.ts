@@ -39,7 +39,7 @@ import {
 } from '../../model/state/instanceCommand.js';
 import { type TextHolder, textIn } from '../../model/state/patchedText.js';
 import { resultStateOf, unparsedStateOf } from '../../model/state/stateText.js';
-import type { Delivery, Draft } from '../../model/stepResult.js';
+import type { Delivery, Draft, Writable } from '../../model/stepResult.js';
 import { parseSystemCommand } from '../../model/systemCommand.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import { versionOfSender } from '../../step/adapting/payloadVersions.js';
@@ -53,8 +53,6 @@ import type { CoreParts } from './timers.js';
  * of a client without a router can overtake the rest of a batch.
  */
 const messageWorkPerBatchMax = 8 * limits.workPerEntryMax;
-
-type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 
 export class ClientEvents {
   protected readonly parts: CoreParts;
@@ -216,7 +214,7 @@ export class ClientEvents {
       const isIgnored = draft?.handled === false && (draft.isOnlyCreated ?? !draft.isChanged);
       const unknownType =
         isIgnored && draft?.replyJson === undefined ? this.unknownTypeOf(command) : undefined;
-      const added: Mutable<Receipt> = { address, id, at: logTimeMs, index, outcomes };
+      const added: Writable<Receipt> = { address, id, at: logTimeMs, index, outcomes };
       if (created) added.created = true;
       if (unknownType !== undefined) added.unknownType = unknownType;
       if (digest !== undefined) added.digest = digest;

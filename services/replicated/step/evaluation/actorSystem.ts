@@ -82,6 +82,7 @@ import {
   type StepResult,
   type TimerCommand,
   timerDelayMs,
+  type Writable,
 } from '../../model/stepResult.js';
 import { withStandIns } from '../../sandbox/errorClasses.js';
 import { exposures } from '../../sandbox/proxyExposure.js';
@@ -158,8 +159,6 @@ interface ActorRecord {
   link?: Link | undefined;
   finishedWork?: FinishedWork;
 }
-
-type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
 
 type PendingTimer = ScheduledEvent | TimerCommand;
 
