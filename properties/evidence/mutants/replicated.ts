@@ -695,6 +695,13 @@ const componentMutants: readonly Mutant[] = [
     'model/state/instanceIndex',
   ),
   mutant(
+    'start-loses-input',
+    'A follower applies the patch of a start to an empty text, and not to the input.',
+    ['Patched Text Reads the Same'],
+    ['log/results/loggedStep.ts', 'packedInputOf(step)!.toJson()', "''"],
+    'model/state/patchedText',
+  ),
+  mutant(
     'patch-splits-pair',
     'A patched text may be cut within a surrogate pair, which its UTF-8 cannot hold.',
     ['Patched Text Reads the Same'],

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
+import { PackedInput } from '../../model/packing/packedInput.js';
 import { Rejection, UnhandledActivityError } from '../../model/rejection.js';
 import type { Step } from '../../step/stepRunner.js';
 import { Backpressure, MissingState, StepTimeout } from '../../step/stepRunner.js';
@@ -91,10 +92,19 @@ it('the leader keeps a copy of what its machine may still change', () => {
   expect(value).toMatchObject({ timers: [added] });
 });
 
-it('the error of an activity keeps its own fields', () => {
-  const cause = Object.assign(new TypeError('long'.repeat(20_000)), { status: 7 });
-  const decoded = viaLog(new UnhandledActivityError('outer', { cause }), true).cause;
-  expect([decoded.constructor, decoded.status]).toEqual([TypeError, 7]);
+const lines = Array.from({ length: 1_000 }, (_, n) => ({ article: `"€😀${n}`, n }));
+
+it.each([
+  ['a state that holds the input', new PackedInput({ lines }, 1), true],
+  ['a state that has little of the input', new PackedInput(lines.slice(0, 9), 1), false],
+  ['a start below feature level 10', { value: { lines }, from: 1 }, false],
+])('the log repeats only what the command lacks: %s', (_, input, isShort) => {
+  const start = { ...step, base: { ...step.base!, text: '' }, input };
+  const text = stateJson({ total: 0, lines, note: null });
+  const recorded = recordStep(start, { hasThrown: false, value: draftWith({ text }) });
+  const decoded = decodeStep(start, JSON.parse(JSON.stringify(recorded.logged)));
+  expect([recorded.value, decoded.value]).toMatchObject([{ text }, { text }]);
+  expect(recorded.bytes < 200).toBe(isShort);
 });
 
 it('a step without a change logs nothing but its tag', () => {

@@ -1,6 +1,6 @@
 /**
  * The form in which the log records the result of a step: a draft as its difference from the
- * instance before the step, a JSON value, or an error.
+ * instance before the step or from the input of a start, a JSON value, or an error.
  */
 
 import type { EventObject } from 'xstate';
@@ -10,7 +10,8 @@ import { isSameList } from '../../../../machines/basics/arrays.js';
 import { limits } from '../../model/limits.js';
 import { packErrorData, withErrorData } from '../../model/packing/errorData.js';
 import { type Packed, pack, unpack } from '../../model/packing/pack.js';
-import { createPatch, type TextPatch } from '../../model/packing/textPatch.js';
+import { PackedInput } from '../../model/packing/packedInput.js';
+import { applyPatch, createPatch, type TextPatch } from '../../model/packing/textPatch.js';
 import { Rejection, SchemaRejection, UnhandledActivityError } from '../../model/rejection.js';
 import { type Activity, emptyList, type Timer } from '../../model/state/instance.js';
 import {
@@ -22,7 +23,13 @@ import {
 } from '../../model/state/patchedText.js';
 import { headOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
-import { Backpressure, MissingState, type Step, StepTimeout } from '../../step/stepRunner.js';
+import {
+  Backpressure,
+  type MachineStep,
+  MissingState,
+  type Step,
+  StepTimeout,
+} from '../../step/stepRunner.js';
 
 /** `tag` is the check number of the step times 4, plus 2 if it changed and 1 if it was handled. */
 export type LoggedStep = readonly [tag: number, patch: TextPatch, details?: Details];
@@ -38,6 +45,8 @@ interface Details extends Pick<Draft, 'failure' | 'reason'> {
   outcomeCount?: number;
   value?: unknown;
   error?: LoggedError;
+  /** The ranges of the patch are those of the JSON of the start's input. */
+  usesInput?: true;
   /** The step uses up the budget of its entry. */
   isLast?: true;
 }
@@ -164,8 +173,24 @@ function encodeDraft(step: Step, draft: Draft): LoggedStep {
   if (draft.outcomeCount !== undefined) (details ??= {}).outcomeCount = draft.outcomeCount;
   const { edit } = draft;
   const isKnown = edit?.after === textIn(draft) && edit.before === textIn(base);
+  const fromInput = isKnown ? undefined : patchOfInput(step, draft);
+  if (fromInput !== undefined) return [tag, fromInput, { ...details, usesInput: true }];
   const patch = isKnown ? edit.patch : createPatch(base.text, draft.text);
   return details === undefined ? [tag, patch] : [tag, patch, details];
+}
+
+/** Below feature level 10, and for a child, a start has no such input. */
+function packedInputOf(step: Step): PackedInput | undefined {
+  const { input } = step as MachineStep;
+  return input instanceof PackedInput ? input : undefined;
+}
+
+/** Describes a long first state by its input, which the log has already, if that saves half. */
+function patchOfInput(step: Step, draft: Draft): TextPatch | undefined {
+  const input = packedInputOf(step);
+  if (input === undefined || draft.text.length < patchSettings.lengthMin) return undefined;
+  const patch = createPatch(input.toJson(), draft.text);
+  return bytesMaxOf(patch) < (3 * draft.text.length) / 2 ? patch : undefined;
 }
 
 const noDetails: Details = {};
@@ -178,7 +203,10 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
   if (base === undefined) return { hasThrown: false, value: details.value };
   const isChanged = (tag & 2) !== 0;
   const before = textIn(base);
-  const text = isChanged ? textAfter(before, patch, own) : before;
+  const usesInput = details.usesInput === true;
+  let text = before;
+  if (usesInput) text = own?.text ?? applyPatch(packedInputOf(step)!.toJson(), patch);
+  else if (isChanged) text = textAfter(before, patch, own);
   const draft: Omit<Draft, 'text'> = {
     address: base.address,
     timers: decodeList(details.timers, base.timers),
@@ -196,7 +224,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     effects: own?.effects ?? emptyList,
     activityEvents: own?.activityEvents ?? emptyList,
     speculated: undefined,
-    edit: isChanged ? { before, after: text, patch } : undefined,
+    edit: isChanged && !usesInput ? { before, after: text, patch } : undefined,
   };
   return { hasThrown: false, value: withText(draft, text) };
 }

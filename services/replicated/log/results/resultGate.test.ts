@@ -7,6 +7,7 @@ import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { slow } from '../../../../testSupport/sampling.js';
 import { attachSearch, type Searchable } from '../../leader/searchHooks.js';
 import { limits } from '../../model/limits.js';
+import { pack } from '../../model/packing/pack.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { toStored } from '../../model/state/commandCodec.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
@@ -33,6 +34,21 @@ async function start(actions: unknown, context: object = {}) {
   return { deployment, machines, logic, go };
 }
 
+/** Returns a list that gets the bytes of each further write to the leader's log. */
+function recordWrites(deployment: Deployment) {
+  const { actor } = deployment.cluster.simulation.servers.find((it) => it.actor!.isLeader)!;
+  const writes: number[] = [];
+  actor!.steps$.subscribe(({ effects }) => {
+    for (const effect of effects) {
+      if (effect.type === 'persist')
+        writes.push(
+          effect.entries.reduce((sum, { bytes }) => sum + entryHeaderBytes + bytes.length, 0),
+        );
+    }
+  });
+  return writes;
+}
+
 it('a step runs once, on no follower and in no replay, so it may be nondeterministic', async () => {
   let runCount = 0;
   const { deployment, machines, logic, go } = await start(assign({ run: () => ++runCount }));
@@ -49,19 +65,26 @@ it('a small change to 100 kB takes one write of under 320 bytes', slow, async ()
     lines: old.with(2_000 + count, { id: 2_000 + count, cents: 5 }),
   }));
   const { deployment, go } = await start(edit, { count: 0, lines });
-  const { actor } = deployment.cluster.simulation.servers.find((it) => it.actor!.isLeader)!;
-  const writes: number[] = [];
-  actor!.steps$.subscribe(({ effects }) => {
-    for (const effect of effects) {
-      if (effect.type === 'persist')
-        writes.push(
-          effect.entries.reduce((sum, { bytes }) => sum + entryHeaderBytes + bytes.length, 0),
-        );
-    }
-  });
+  const writes = recordWrites(deployment);
   for (let n = 0; n < 3; n++) await go();
   expect(writes).toHaveLength(3);
   expect(Math.max(...writes)).toBeLessThan(320);
+});
+
+it('a long input is logged once, and a replay builds the same state from it', async () => {
+  const context = ({ input }: any) => ({ count: 0, lines: input.lines });
+  const machines = replicate({ machine: createMachine({ context }) });
+  const deployment = new Deployment(machines);
+  await deployment.wait(1_000);
+  const lines = Array.from({ length: 1_000 }, (_, id) => ({ id, note: '"€😀', at: new Date(id) }));
+  const logic = machines.actor(deployment.connection, 'machine', 'k');
+  const writes = recordWrites(deployment);
+  await deployment.settle(logic.start({ input: { lines } }));
+  const inputBytes = Buffer.byteLength(JSON.stringify(pack(lines, 'lines')));
+  expect(writes.reduce((sum, bytes) => sum + bytes) / inputBytes).toBeCloseTo(1, 1);
+  await deployment.deploy(machines);
+  expect((await deployment.settle(logic.read())).context).toEqual({ count: 0, lines });
+  expect(deployment.violations).toEqual([]);
 });
 
 it.each([

@@ -16,4 +16,9 @@ export class PackedInput {
   get value(): unknown {
     return (this.#decoded ??= { value: unpack(copyPacked(this.#packed), 'input') }).value;
   }
+
+  /** Every server gets the same text, because each has decoded the same command. */
+  toJson(): string {
+    return JSON.stringify(this.#packed);
+  }
 }

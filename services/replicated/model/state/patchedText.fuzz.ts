@@ -24,6 +24,8 @@ import { decodeStep, recordStep } from '../../log/results/loggedStep.js';
 import { SpeculativeStore } from '../../log/results/speculativeStore.js';
 import { exportShards, importShards } from '../../log/sharding/shardTransfer.js';
 import { emptyStore, put, stateJson } from '../../testSupport/stores.fixture.js';
+import { copyJson, type Packed } from '../packing/pack.js';
+import { PackedInput } from '../packing/packedInput.js';
 import { applyPatch, createPatch, type TextPatch } from '../packing/textPatch.js';
 import type { Draft } from '../stepResult.js';
 import { storedFieldOf } from './fieldIndex.js';
@@ -173,6 +175,16 @@ function snapshotOf(store: InstanceStore): Buffer {
   return Buffer.concat([...writeInstancesSnapshot(store.freeze())]);
 }
 
+/** Returns the text that a follower gets from the logged start of an instance with this input. */
+function firstTextViaLog(text: string, input: unknown): string {
+  const base = { address: 'm/a', text: '', timers: [], activities: [], release: 1 };
+  const step = { address: base.address, event: null, seed: 0, base, lastNumber: 0 };
+  const start = { ...step, input: new PackedInput(input as Packed, 1) };
+  const value = { ...base, text, lastNumber: 0, isChanged: true, handled: true, emitted: [] };
+  const { logged } = recordStep(start, { hasThrown: false, value });
+  return (decodeStep(start, copyJson(logged)).value as Draft).text;
+}
+
 /** A leader and a follower apply logged steps. The model gets each state as a string. */
 function playStores(dice: Dice): void {
   const [leader, model, addresses] = [indexedStore(), indexedStore(), ['m/a', 'm/b', 'm/c']];
@@ -181,7 +193,8 @@ function playStores(dice: Dice): void {
   const create = (address: string): void => {
     const lines = times(dice.pick([15, 60]), () => drawValue(dice));
     const text = withLargeMark(stateJson({ b: 1, lines, a: 1 }), 0);
-    for (const store of [leader, follower, model]) put(store, address, { text });
+    for (const store of [leader, model]) put(store, address, { text });
+    put(follower, address, { text: firstTextViaLog(text, dice.pick([{ lines }, lines.slice(3)])) });
   };
   const step = (): void => {
     const address = dice.pick(addresses);
