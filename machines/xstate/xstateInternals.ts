@@ -308,10 +308,10 @@ const builtInEventPattern = /^xstate\.(?:(after|snapshot)|(done|error)\.(actor|s
 
 /** Parses the type of a built-in event. Returns undefined for user events. */
 export function parseBuiltInEvent(type: string): BuiltInEvent | undefined {
-  const [, plainKind, completionKind, subjectType, subjectId = ''] =
-    builtInEventPattern.exec(type) ?? [];
-  const kind = (plainKind ?? completionKind) as BuiltInEvent['kind'] | undefined;
-  if (kind === undefined) return undefined;
+  const match = builtInEventPattern.exec(type);
+  if (match === null) return undefined;
+  const { 1: plainKind, 2: completionKind, 3: subjectType, 4: subjectId = '' } = match;
+  const kind = (plainKind ?? completionKind) as BuiltInEvent['kind'];
   return { kind, about: subjectId, isOfActor: kind === 'snapshot' || subjectType === 'actor' };
 }
 

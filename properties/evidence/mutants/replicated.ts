@@ -698,7 +698,7 @@ const componentMutants: readonly Mutant[] = [
     'start-loses-input',
     'A follower applies the patch of a start to an empty text, and not to the input.',
     ['Patched Text Reads the Same'],
-    ['log/results/loggedStep.ts', 'packedInputOf(step).toJson()', "''"],
+    ['log/results/loggedStep.ts', 'details.usesInput === true', 'false'],
     'model/state/patchedText',
   ),
   mutant(

@@ -132,21 +132,27 @@ export function recordStep(step: Step, { hasThrown, value }: StepOutcome): Recor
     bytes = logged.length > 2 ? Infinity : bytesMaxOf(logged[1]);
     if (bytes <= Math.min(estimatedBytesMax, limits.resultBytesMax))
       return { hasThrown, value: decodeStep(step, logged, draft).value, logged, bytes };
-    const json = JSON.stringify(logged);
-    bytes = nonAscii.test(json) ? encoder.encode(json).length : json.length;
+    const [tag, patch, details] = logged;
+    const detailsJson = details && JSON.stringify(details);
+    bytes = byteLengthOf(JSON.stringify([tag, patch]));
+    if (detailsJson !== undefined) bytes += 1 + byteLengthOf(detailsJson);
     if (bytes > limits.resultBytesMax)
       throw new Rejection(
         'tooLarge',
         `a step produced ${bytes} bytes; the limit is ${limits.resultBytesMax}`,
       );
     // The machine may still change the objects that it has passed to a timer or an activity.
-    if (logged.length > 2) logged = JSON.parse(json) as LoggedStep;
+    if (detailsJson !== undefined) logged = [tag, patch, JSON.parse(detailsJson) as Details];
   } catch (error) {
     return recordStep(step, { hasThrown: true, value: error });
   }
   const decoded = decodeStep(step, logged, draft).value;
   if (hasThrown) (decoded as Error).stack = textOf(value, 'stack') ?? '';
   return { hasThrown, value: decoded, logged, bytes };
+}
+
+function byteLengthOf(json: string): number {
+  return nonAscii.test(json) ? encoder.encode(json).length : json.length;
 }
 
 /** A patch's texts are parts of JSON, so a character takes at most three bytes. */

@@ -84,8 +84,16 @@ export function link<T>(packed: T, shared: SharedPaths): T {
 
 /** Returns a state as it is stored. A finished instance takes no step, so it needs no paths. */
 export function withSharedPaths(state: PackedState, isOpaque?: IsOpaque): PackedState {
-  const shared = state.status === 'done' ? undefined : sharedPathsOf(dataOf(state), isOpaque);
+  if (state.status === 'done' || (state.actors === undefined && isFlat(state.context)))
+    return state;
+  const shared = sharedPathsOf(dataOf(state), isOpaque);
   return shared === undefined ? state : { ...state, shared };
+}
+
+function isFlat(packed: any): boolean {
+  if (typeof packed !== 'object') return true;
+  for (const name in packed) if (typeof packed[name] === 'object') return false;
+  return true;
 }
 
 /** The inverse of `withSharedPaths`, for a parsed state, whose parts it changes. */

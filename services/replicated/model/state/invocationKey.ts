@@ -59,8 +59,12 @@ export function rankOf({ uid, rank, number, notBeforeMs }: Activity): string {
   return notBeforeMs === undefined ? invoked : rankAt(notBeforeMs, number);
 }
 
+/** The invocations of a log entry share their time, whose conversion to text is slow. */
+let latest = { timeMs: NaN, time: '' };
+
 /** Time and number have fixed widths, so ranks sort by time and then by number. */
 export function rankAt(timeMs: number, number: number): string {
-  const time = Math.floor(timeMs).toString(36).padStart(timeLength, '0');
-  return `${time}-${number.toString(36).padStart(numberLength, '0')}`;
+  if (timeMs !== latest.timeMs)
+    latest = { timeMs, time: Math.floor(timeMs).toString(36).padStart(timeLength, '0') };
+  return `${latest.time}-${number.toString(36).padStart(numberLength, '0')}`;
 }

@@ -278,7 +278,8 @@ export function copyWith<T extends TextHolder, F extends object>(
   fields: F & { readonly text?: never },
 ): T & F {
   const text = patchedOf(holder);
-  if (text === undefined) return { ...holder, ...fields };
+  // In V8, this is faster than two spreads.
+  if (text === undefined) return Object.assign({}, holder, fields);
   const copy: Record<string, unknown> = {};
   for (const name of Object.keys(holder)) if (name !== 'text') copy[name] = holder[name as keyof T];
   return withText(Object.assign(copy, fields), text) as unknown as T & F;
