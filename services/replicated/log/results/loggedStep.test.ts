@@ -107,6 +107,15 @@ it.each([
   expect(recorded.bytes < 200).toBe(isShort);
 });
 
+it('the stored ranges of a start count the characters of its packed input', () => {
+  const input = new PackedInput(JSON.parse('{"b": "😀\\n", "1": {"$date": 5}}'), 1);
+  const start = { ...step, base: { ...step.base!, text: '' }, input };
+  const patch = ['{"status":"active","value":"a","context":{"at":', 5, 16, ',"s":', 21, 27, '}}'];
+  expect(decodeStep(start, [23, patch, { usesInput: true }]).value).toMatchObject({
+    text: '{"status":"active","value":"a","context":{"at":{"$date":5},"s":"😀\\n"}}',
+  });
+});
+
 it('a step without a change logs nothing but its tag', () => {
   const value = draftWith({ isChanged: false, text: stateJson(1), lastNumber: 2 });
   expect(recordStep(step, { hasThrown: false, value }).logged.slice(1)).toEqual([[]]);

@@ -195,7 +195,7 @@ function packedInputOf(step: Step): PackedInput | undefined {
 function patchOfInput(step: Step, draft: Draft): TextPatch | undefined {
   const input = packedInputOf(step);
   if (input === undefined || draft.text.length < patchSettings.lengthMin) return undefined;
-  const patch = createPatch(input.toJson(), draft.text);
+  const patch = createPatch(input.jsonText(), draft.text);
   return bytesMaxOf(patch) < (3 * draft.text.length) / 2 ? patch : undefined;
 }
 
@@ -211,7 +211,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
   const before = textIn(base);
   const usesInput = details.usesInput === true;
   let text = before;
-  if (usesInput) text = own?.text ?? applyPatch(packedInputOf(step)!.toJson(), patch);
+  if (usesInput) text = own?.text ?? applyPatch(packedInputOf(step)!.jsonText(), patch);
   else if (isChanged) text = textAfter(before, patch, own);
   const draft: Omit<Draft, 'text'> = {
     address: base.address,

@@ -18,7 +18,7 @@ export class PackedInput {
   }
 
   /** Every server gets the same text, because each has decoded the same command. */
-  toJson(): string {
+  jsonText(): string {
     return JSON.stringify(this.#packed);
   }
 }
