@@ -84,10 +84,14 @@ export function link<T>(packed: T, shared: SharedPaths): T {
 
 /** Returns a state as it is stored. A finished instance takes no step, so it needs no paths. */
 export function withSharedPaths(state: PackedState, isOpaque?: IsOpaque): PackedState {
-  if (state.status === 'done' || (state.actors === undefined && isFlat(state.context)))
-    return state;
+  if (state.status === 'done' || holdsNoObjects(state)) return state;
   const shared = sharedPathsOf(dataOf(state), isOpaque);
   return shared === undefined ? state : { ...state, shared };
+}
+
+/** The packed snapshot of a child is always a new object, so only its fields can be shared. */
+function holdsNoObjects({ context, actors = [] }: PackedState): boolean {
+  return isFlat(context) && actors.every((it) => it.state === undefined && isFlat(it.snapshot));
 }
 
 function isFlat(packed: any): boolean {
