@@ -3,6 +3,7 @@
 import { deployLaws } from '../searches/cluster/workloads/deploys/deployLaws.js';
 import { askLaw } from '../searches/cluster/workloads/messages/asks.js';
 import { linkLaws } from '../searches/cluster/workloads/messages/children.js';
+import { inClusterSearch } from './clusterSpace.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 
@@ -195,4 +196,4 @@ export const deployMutants: readonly Mutant[] = [
     [handOver],
     ['step/interruptions.ts', ').willing', ').able'],
   ),
-].map((it) => ({ ...it, searchSpace: 'cluster' }));
+].map(inClusterSearch);

@@ -1,6 +1,7 @@
 /** Mutants of rejections: messages that are lost or repeated, and ids that are used up. */
 
 import { creditLaw } from '../searches/cluster/workloads/messages/credits.js';
+import { inClusterSearch } from './clusterSpace.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 
@@ -53,5 +54,5 @@ const callMutants: readonly Mutant[] = [
 ];
 
 export const rejectionMutants: readonly Mutant[] = [...messageMutants, ...callMutants].map(
-  (it) => ({ ...it, searchSpace: 'cluster' }),
+  inClusterSearch,
 );

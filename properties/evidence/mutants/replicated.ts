@@ -6,6 +6,7 @@ import { repairLawName } from '../../../testSupport/actorProbes/peers/repairs.js
 import { doubtLaw } from '../searches/cluster/workloads/activities/doubt.js';
 import { progressLaws } from '../searches/cluster/workloads/activities/progress.js';
 import { rateLaw } from '../searches/cluster/workloads/activities/rates.js';
+import { inClusterSearch } from './clusterSpace.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -730,7 +731,7 @@ const componentMutants: readonly Mutant[] = [
 
 export const replicatedMutants: readonly Mutant[] = [
   ...peerMutants,
-  ...clusterMutants.map((it) => (it.breaks.length > 0 ? { ...it, searchSpace: 'cluster' } : it)),
+  ...clusterMutants.map((it) => (it.breaks.length > 0 ? inClusterSearch(it) : it)),
   ...componentMutants.map((it) => ({ ...it, searchSpace: 'components' })),
   {
     ...mutant(
