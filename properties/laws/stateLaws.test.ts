@@ -1,7 +1,9 @@
 /** Tests of the invariants on state that derives from the log: each must detect a violation. */
 import { describe, expect, it } from 'vitest';
+import { type CachedResult, DeferredAnswer } from '../../actors/applying/sessions.js';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import type { Applied } from '../../actors/serverActor.js';
+import { DeferredBytes, LongString } from '../../actors/wire/rawJson.js';
 import { configuration } from '../../machines/state/configuration.js';
 import { type Entry, proposal } from '../../machines/state/entry.js';
 import { benign } from '../../sim/schedule.js';
@@ -34,6 +36,17 @@ describe('Equal State', () => {
     expect(run.watch.sometimes).toMatchObject({
       'two servers’ results of an entry were compared': 1,
     });
+  });
+
+  it('compares the bytes of answers that are encoded only when they are read', () => {
+    const run = new ScriptedRun(equalState);
+    const applies = (id: string, answer: CachedResult) =>
+      run.applies(id, entry(1, 1), { type: 'answered', answer });
+    const deferred = (text: string) =>
+      new DeferredAnswer(1, new DeferredBytes([new LongString(text)]));
+    expect(applies('a', deferred('12'))).toBeUndefined();
+    expect(applies('b', { index: 1, threw: false, bytes: Buffer.from('12') })).toBeUndefined();
+    expect(applies('c', deferred('13'))).toContain('c got result');
   });
 
   it('breaks when two servers have different states after the same entries', () => {

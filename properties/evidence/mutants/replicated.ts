@@ -700,7 +700,7 @@ const componentMutants: readonly Mutant[] = [
     'A follower applies the patch of a start to an empty text, and not to the input.',
     ['Patched Text Reads the Same'],
     ['log/results/loggedStep.ts', 'details.usesInput === true', 'false'],
-    'model/state/patchedText',
+    'log/results/loggedStep',
   ),
   mutant(
     'patch-splits-pair',

@@ -60,10 +60,16 @@ function isSameOutcome(a: Outcome, b: Outcome): boolean {
   // Skip lazily computed results: only the server that the client waits on computes them.
   if ([a, b].some((item) => item.type === 'done' && item.value instanceof DeferredResult))
     return true;
-  if (a.type === 'done' && b.type === 'done' && a.value instanceof Uint8Array) {
-    const [bytes, other] = [a.value, b.value];
-    const isEqual = other instanceof Uint8Array && bytes.length === other.length;
-    return isEqual && a.index === b.index && bytes.every((byte, n) => byte === other[n]);
+  if (a.type === 'done' && b.type === 'done' && a.value instanceof Uint8Array)
+    return a.index === b.index && b.value instanceof Uint8Array && isSameBytes(a.value, b.value);
+  // An answer may be encoded only when it is read, unless it comes from a snapshot.
+  if (a.type === 'answered' && b.type === 'answered') {
+    const [{ index, threw, bytes }, other] = [a.answer, b.answer];
+    return index === other.index && threw === other.threw && isSameBytes(bytes, other.bytes);
   }
   return resultKey(a) === resultKey(b);
+}
+
+function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, n) => byte === b[n]);
 }
