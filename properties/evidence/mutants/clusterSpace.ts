@@ -49,8 +49,9 @@ const lawsByWorkload: Partial<Record<WorkloadName, readonly string[]>> = {
   web: ['Pages Get Only What Rules Allow', 'Pages Send and See in Order'],
 };
 
-/** Takes the runs of the workload that checks the mutant's first invariant, or else all runs. */
+/** Unless a mutant names its runs, takes those of the workload that checks its first invariant. */
 export function inClusterSearch(mutant: Mutant): Mutant {
+  if (typeof mutant.searchSpace === 'string') return mutant;
   const [workload] =
     Object.entries(lawsByWorkload).find(([, laws]) => laws.includes(mutant.breaks[0]!)) ?? [];
   return { ...mutant, searchSpace: workload === undefined ? 'cluster' : `cluster/${workload}` };

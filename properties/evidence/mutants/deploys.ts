@@ -87,16 +87,19 @@ export const deployMutants: readonly Mutant[] = [
     [logic, progress],
     ['step/adapting/matchWork.ts', 'inPlaceOf(old, before, after)', 'after[before.indexOf(old)]'],
   ),
-  mutant(
-    'worker-finds-by-position',
-    'A worker runs the inline logic that its own chart has at the position.',
-    [logic],
-    [
-      'model/state/codeIdentity.ts',
-      'for (const [name, sources] of alike)',
-      'for (const [name, sources] of [])',
-    ],
-  ),
+  {
+    ...mutant(
+      'worker-finds-by-position',
+      'A worker runs the inline logic that its own chart has at the position.',
+      [logic],
+      [
+        'model/state/codeIdentity.ts',
+        'for (const [name, sources] of alike)',
+        'for (const [name, sources] of [])',
+      ],
+    ),
+    searchSpace: 'cluster/desks',
+  },
   mutant(
     'worker-ignores-version',
     'A worker runs the activities of other versions.',
