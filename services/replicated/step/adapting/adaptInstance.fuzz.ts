@@ -88,6 +88,8 @@ class Prediction {
   isUnfit = false;
   /** Whether work without a unique name may be refused as ambiguous. It must never be mixed up. */
   mayBeAmbiguous = false;
+  /** Whether a fired and a pending timer with equal transitions change their order. */
+  hasShiftedTimers = false;
   readonly timers: Record<string, number> = {};
   /** By its tag, the number of each activity that continues, or `new`. */
   readonly activities: Record<string, number | 'new'> = {};
@@ -119,6 +121,7 @@ class Prediction {
       if (!isIn(value, state)) continue;
       const from = kept ? state : { ...state, afters: [], jobs: [] };
       this.#adaptTimers(from, kept ?? next.states[0]!);
+      this.#noteShifts(from, kept ?? next.states[0]!);
       this.#adaptInvocations(from, kept ?? next.states[0]!);
     }
   }
@@ -131,20 +134,20 @@ class Prediction {
     return this.#stored.activities.find(({ input }) => input === tag)?.number;
   }
 
+  #delayMsOf({ delay }: StatePlan['afters'][number], { fixedMs, factor }: ChartPlan): number {
+    const { n } = this.#context;
+    const named = { fixed: fixedMs, computed: (n + 1) * factor, picky: n ? 60 : NaN, ofEvent: NaN };
+    return typeof delay === 'number' ? delay : named[delay];
+  }
+
   #adaptTimers(from: StatePlan, to: StatePlan): void {
-    const [{ next, nowMs, hasOldCode }, { n }] = [this.#deploy, this.#context];
+    const { next, nowMs, hasOldCode } = this.#deploy;
     const knowsEntry = from.afters.some((it) => this.#dueMsOf(timerTypeOf(from, it)));
-    const named = {
-      fixed: next.fixedMs,
-      computed: (n + 1) * next.factor,
-      picky: n ? 60 : Number.NaN,
-      ofEvent: Number.NaN,
-    };
     for (const after of to.afters) {
       const [{ delay, effect }, before] = [after, counterpartOf(after, from.afters)];
       const pendingMs = before && this.#dueMsOf(timerTypeOf(from, before));
       const startMs: number = knowsEntry ? this.#context[from.tag] : nowMs;
-      let dueMs = startMs + (typeof delay === 'number' ? delay : named[delay]);
+      let dueMs = startMs + this.#delayMsOf(after, next);
       if (pendingMs && (delay === 'ofEvent' || (delay === 'computed' && !hasOldCode)))
         dueMs = pendingMs;
       if (before && !pendingMs) {
@@ -154,6 +157,24 @@ class Prediction {
       this.isUnfit ||= Number.isNaN(dueMs);
       this.timers[timerTypeOf(to, after)] = dueMs;
     }
+  }
+
+  #noteShifts(from: StatePlan, to: StatePlan): void {
+    const { old, next } = this.#deploy;
+    const timers = from.afters.map((before) => {
+      const after = counterpartOf(before, to.afters);
+      return {
+        effect: before.effect,
+        isPending: this.#dueMsOf(timerTypeOf(from, before)) !== undefined,
+        oldMs: this.#delayMsOf(before, old),
+        newMs: after === undefined ? NaN : this.#delayMsOf(after, next),
+      };
+    });
+    for (const fired of timers.filter((it) => !it.isPending))
+      this.hasShiftedTimers ||= timers.some(
+        ({ effect, isPending, oldMs, newMs }) =>
+          isPending && effect === fired.effect && (oldMs - fired.oldMs) * (newMs - fired.newMs) < 0,
+      );
   }
 
   #adaptSpawns(from: StatePlan, jobs: readonly JobPlan[], isGone: boolean): void {
@@ -239,7 +260,8 @@ function checkAdaptation(
   } catch (error) {
     const isExpected = expected.isUnfit
       ? !(error instanceof TypeError)
-      : expected.mayBeAmbiguous && /`id`|ambiguous|invokes .* while /u.test(String(error));
+      : (expected.mayBeAmbiguous && /`id`|ambiguous|invokes .* while /u.test(String(error))) ||
+        (expected.hasShiftedTimers && String(error).includes('their delays shift'));
     check(isExpected, `${what} is refused without a reason:`, String(error), deploy);
     return false;
   }
