@@ -108,9 +108,20 @@ export const deployMutants: readonly Mutant[] = [
   ),
   mutant(
     'message-ignores-charts',
-    'A group drops a message that only newer charts handle.',
-    [messages],
+    'A message that only newer charts handle returns, instead of waiting for the deploy.',
+    [],
     ['log/applying/messageDelivery.ts', 'message.handlers === this.handlersFor(message)', 'true'],
+    'log/applying/entries',
+  ),
+  mutant(
+    'waiting-message-confirmed',
+    'A group confirms a message that has to wait for a deploy, and never applies it.',
+    [messages],
+    [
+      'log/applying/messageDelivery.ts',
+      'if (count === 0)',
+      'if (count === 0 && (mustWait || admitted !== undefined))',
+    ],
   ),
   mutant(
     'message-ignores-version',
