@@ -36,8 +36,9 @@ export function pagePartsPlugin(project: string) {
     name: 'page-parts',
     enforce: 'pre' as const,
     resolveId(name: string, importer: string | undefined): string | undefined {
-      const file = path.resolve(importer ?? '', '..', name);
-      return modules.has(file) ? file : undefined;
+      // A module from Vitest's cache imports by a path that begins at the project.
+      const files = [path.resolve(importer ?? '', '..', name), path.join(project, name)];
+      return files.find((file) => modules.has(file));
     },
     load(file: string): Promise<string> | undefined {
       const module = modules.get(file);
