@@ -18,9 +18,10 @@ const shopMutants: readonly Mutant[] = [
   ),
   mutant(
     'event-creates-workflow',
-    'An event creates a workflow without its input.',
-    [rejections],
+    'An event creates a workflow that reads no input.',
+    [],
     ['step/machineCode.ts', 'if (step.isImplicit) this.assertCreatable(step.address);', ''],
+    'safeCalls',
   ),
   mutant(
     'read-invents-state',
