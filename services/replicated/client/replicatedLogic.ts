@@ -99,7 +99,6 @@ import {
 import { repairDeadLetters } from './repairDeadLetters.js';
 import { ResultCalls, type ResultOptions } from './resultCall.js';
 import { endedError, sendRequest } from './sendRequest.js';
-import { originOf, withOrigin } from './snapshotOrigin.js';
 import { storeMigration } from './storeMigration.js';
 import { sendUntilReply, type UntilOption } from './untilReply.js';
 import { waitForEnd } from './waitForEnd.js';
@@ -252,6 +251,9 @@ export function replicatedLogic<M extends AnyStateMachine>(
 type ReadFlags = Pick<InstanceQuery, 'isRead'>;
 
 const emptyState: PackedState = { status: 'active', value: {}, context: {} };
+
+/** The instance and the version of each snapshot that a call has returned. */
+const origins = new WeakMap<object, readonly [machine: string, key: string, version: number]>();
 
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
@@ -428,12 +430,13 @@ class InstanceProxy {
 
   #snapshotAfter(result: InstanceView): AnyMachineSnapshot {
     const snapshot = this.#resolveServerState(result.snapshot, result);
-    return withOrigin(snapshot, [this.#options.hosted.name, this.#options.key, result.version]);
+    origins.set(snapshot, [this.#options.hosted.name, this.#options.key, result.version]);
+    return snapshot;
   }
 
   /** Returns the version of an actor's first snapshot, or 0 if that is unknown. */
   #versionOf(snapshot: object): number {
-    const [machine, key, version = 0] = originOf(snapshot) ?? [];
+    const [machine, key, version = 0] = origins.get(snapshot) ?? [];
     return machine === this.#options.hosted.name && key === this.#options.key ? version : 0;
   }
 

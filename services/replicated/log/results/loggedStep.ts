@@ -196,6 +196,7 @@ function patchOfInput(step: Step, draft: Draft): TextPatch | undefined {
   const input = packedInputOf(step);
   if (input === undefined || draft.text.length < patchSettings.lengthMin) return undefined;
   const patch = createPatch(input.jsonText(), draft.text);
+  // Both sides count three bytes for each character.
   return bytesMaxOf(patch) < (3 * draft.text.length) / 2 ? patch : undefined;
 }
 
