@@ -2,16 +2,13 @@
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { asError } from '../../../../actors/raftError.js';
 import { type Packed, unpack } from '../../model/packing/pack.js';
-import { actorsIn, type PackedActor } from '../../model/packing/packedState.js';
 import { type Instance, type Message, parseAddress } from '../../model/state/instance.js';
 import { resolveAddress } from '../../model/state/instanceCommand.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
 import { seedOf } from '../../sandbox/stepContext.js';
-import { type LinkOutcome, linkedActorsOf } from '../../step/messages/links.js';
+import type { LinkOutcome } from '../../step/messages/links.js';
+import type { AwaitingActor } from './awaitingActors.js';
 import type { CoreParts } from './timers.js';
-
-/** A parent's step rebuilds an actor for each link, which costs far more than its characters. */
-const workPerLink = 1_000;
 
 /** Creates a child, or tells its parent why not. Returns false if the message must wait. */
 export function startChild(
@@ -76,30 +73,20 @@ export function applyLinkEnd(
   return steps.applyInternalEvent(instance, madeBy(message.release, delivery), source);
 }
 
-/** Returns the actors of a parent that await an outcome, and charges the entry for them. */
-export function awaitingActorsOf(
-  parent: Instance,
-  store: { work: number },
-): readonly PackedActor[] {
-  const actors = linkedActorsOf({ actors: actorsIn(parent.text) });
-  store.work += workPerLink * actors.length;
-  return actors;
-}
-
 /** Returns undefined if the instance is not an end of the message's link. */
 export function deliveryOf(
   message: Message,
   instance: Instance,
-  actors: readonly PackedActor[],
+  actors: readonly AwaitingActor[],
 ): Delivery | undefined {
   const { link, event } = message;
   if (link!.kind === 'cancel')
     return instance.parent?.id === link!.id ? { event: JSON.parse(event) as Packed } : undefined;
-  const actor = actors.find((it) => it.link!.id === link!.id);
+  const actor = actors.find((it) => it.linkId === link!.id);
   return actor && outcomeDelivery(message, actor);
 }
 
-export function outcomeDelivery({ event }: Message, actor: PackedActor): Delivery {
+export function outcomeDelivery({ event }: Message, actor: AwaitingActor): Delivery {
   const { output, error, onRetry } = JSON.parse(event) as LinkOutcome;
   const receiver = { id: actor.id, actor: actor.number };
   if (error === undefined) return activityDelivery(receiver, 'done', output);

@@ -12,13 +12,13 @@
  */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { limits } from '../../model/limits.js';
-import type { PackedActor } from '../../model/packing/packedState.js';
 import type { Instance, Message } from '../../model/state/instance.js';
 import { lengthOf } from '../../model/state/outbox.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
 import type { Delivery, Draft } from '../../model/stepResult.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import type { MachineStep } from '../../step/stepRunner.js';
+import type { AwaitingActor } from './awaitingActors.js';
 import { outcomeDelivery } from './linkDelivery.js';
 import type { CoreParts } from './timers.js';
 
@@ -58,7 +58,7 @@ export class OutcomeRuns {
   }
 
   /** Applies the first few of these outcomes to `parent`. Returns how many, which may be none. */
-  apply(messages: readonly Message[], parent: Instance, actors: readonly PackedActor[]): number {
+  apply(messages: readonly Message[], parent: Instance, actors: readonly AwaitingActor[]): number {
     const { context, steps, writer } = this.#parts;
     const { store } = context;
     const { address } = parent;
@@ -67,7 +67,7 @@ export class OutcomeRuns {
     if (before.status !== 'active' || needsConversion) return 0;
     // Each outcome may reply to another open call.
     if (parent.calls !== undefined) return 0;
-    const byLink = new Map(actors.map((actor) => [actor.link!.id, actor]));
+    const byLink = new Map(actors.map((actor) => [actor.linkId, actor]));
     const lateIndex = messages.findIndex(({ link }) => !byLink.has(link!.id));
     const length = lateIndex < 0 ? messages.length : lateIndex;
     if (length < 2) return 0;

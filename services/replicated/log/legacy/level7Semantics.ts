@@ -18,8 +18,9 @@ import {
   type Watermark,
 } from '../../model/state/outbox.js';
 import type { Delivery } from '../../model/stepResult.js';
+import { awaitingActorsOf } from '../applying/awaitingActors.js';
 import { pauseInstance } from '../applying/inbox.js';
-import { applyLinkEnd, awaitingActorsOf, deliveryOf } from '../applying/linkDelivery.js';
+import { applyLinkEnd, deliveryOf } from '../applying/linkDelivery.js';
 import type { Semantics } from '../applying/semantics.js';
 import { level8Semantics } from './level8Semantics.js';
 
