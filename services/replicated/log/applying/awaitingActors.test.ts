@@ -1,5 +1,8 @@
 import * as fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { createMachine } from 'xstate';
+import { instance } from '../../step/messages/instanceLogic.js';
+import { DraftedInstance, versionCodeOf } from '../../testSupport/drafts.fixture.js';
 import { awaitingActorsOf } from './awaitingActors.js';
 
 const names = fc.oneof(
@@ -45,4 +48,17 @@ it('finds the running links of a state, and none in its data', async () => {
     expect(store.work).toBe(1_000 * expected.length);
   });
   await fc.assert(property, { seed: 130, numRuns: 3_000 });
+});
+
+it('does not parse the state that a step has written for a parent', () => {
+  const invoke = [
+    { src: 'child', id: 'a' },
+    { src: 'child', id: 'b' },
+  ];
+  const parent = createMachine({ invoke }, { actors: { child: instance('child') } });
+  const { text } = new DraftedInstance(versionCodeOf(parent)).stored;
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  expect(awaitingActorsOf({ text }, { work: 0 }).map(({ id }) => id)).toEqual(['a', 'b']);
+  expect(parse).not.toHaveBeenCalled();
 });

@@ -32,7 +32,10 @@ function parseActors(text: string): AwaitingActor[] {
 
 const label = '"actors":';
 const unescaped = String.raw`[^"\\]*`;
-/** An activity, a child instance or an ask, of which the state holds only the status. */
+/**
+ * An activity, a child instance or an ask, of which the state holds only the status. The fields are
+ * in the order in which `ActorSystem` writes them.
+ */
 const plainActor = new RegExp(
   String.raw`[[,]\{"number":(\d+),"parent":\d+,"id":"(${unescaped})","src":"${unescaped}",` +
     '("hasEnded":true,)?' +

@@ -1,7 +1,7 @@
 /** Applies the messages that begin and end a link; see `messages/links.ts`. */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { asError } from '../../../../actors/raftError.js';
-import { type Packed, unpack } from '../../model/packing/pack.js';
+import { copyJson, type Packed, unpack } from '../../model/packing/pack.js';
 import { type Instance, type Message, parseAddress } from '../../model/state/instance.js';
 import { resolveAddress } from '../../model/state/instanceCommand.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
@@ -88,7 +88,8 @@ export function deliveryOf(
 
 export function outcomeDelivery({ event }: Message, actor: AwaitingActor): Delivery {
   const { output, error, onRetry } = JSON.parse(event) as LinkOutcome;
-  const receiver = { id: actor.id, actor: actor.number };
+  // The id is a slice of the parent's state, which a stored failure would keep in memory.
+  const receiver = { id: copyJson(actor.id), actor: actor.number };
   if (error === undefined) return activityDelivery(receiver, 'done', output);
   return { ...activityDelivery(receiver, 'error', error), ...(onRetry && { onRetry }) };
 }
