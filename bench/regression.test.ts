@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Costs, compareCosts, inBothOrders } from './regression.js';
+import { type Costs, collectRounds, compareCosts, inBothOrders } from './regression.js';
 
 const unchanged: Costs = ['reads', [50, 50, 50], [50, 50, 50]];
 
@@ -30,4 +30,22 @@ it('cancels the extra cost of the cluster that was started first', async () => {
     ['writes', [1.5 * microsOf(first)], [microsOf(second)]],
   ]);
   expect(costs).toEqual([['writes', [150], [125]]]);
+});
+
+it.each([
+  ['accepts a load whose first pair of runs was disturbed', 105, true],
+  ['fails a load that stays over the limit', 112, false],
+])('%s', async (_, laterMicros, isMet) => {
+  const measure = async (first: string, second: string, names?: readonly string[]) => {
+    const microsOf = (checkout: string) =>
+      checkout === 'baseline' ? 100 : names ? laterMicros : 150;
+    const rows: Costs[] = [unchanged, ['writes', [microsOf(first)], [microsOf(second)]]];
+    return rows.filter(([load]) => names?.includes(load) ?? true);
+  };
+  const costs = await collectRounds(() => {}, 'baseline', measure);
+  expect(costs).toEqual([
+    unchanged,
+    ['writes', [150, laterMicros, laterMicros, laterMicros], [100, 100, 100, 100]],
+  ]);
+  expect(compareCosts(() => {}, costs)).toBe(isMet);
 });

@@ -4,7 +4,8 @@
  * pairs of rounds. The size argument is a round's length in ms.
  *
  * Of two equal clusters, the one that was started first can cost a tenth more throughout. So every
- * load runs twice, and each release is started first once.
+ * load runs twice, and each release is started first once. That is too imprecise to fail a load, so
+ * one that exceeds the limit runs six more times, and all of its rounds count.
  */
 import assert from 'node:assert';
 import { existsSync } from 'node:fs';
@@ -25,6 +26,13 @@ import { formatNumber, type Print, tableLines } from './table.js';
 
 /** The processor time of an operation in each round, in µs: here and in the baseline. */
 export type Costs = readonly [load: string, own: readonly number[], baseline: readonly number[]];
+
+/** Measures the named loads, or all, in new clusters of two checkouts, started in this order. */
+type Measure = (
+  first: string,
+  second: string,
+  names?: readonly string[],
+) => Promise<readonly Costs[]>;
 
 const storeLoads: Readonly<Record<string, Workload>> = {
   writes: { kind: 'set', connections: 64, outstanding: 64 },
@@ -76,12 +84,16 @@ const roundCount = 5;
 const turnMs = 250;
 const storeWarmUpMs = 3_000;
 const ratioMax = 1.1;
+/** How many more pairs of runs a load gets if its first pair exceeds the limit. */
+const furtherPairCount = 3;
 
 export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
   const baseline = await findBaseline(print);
   const isMet = compareCosts(print, [
-    ...(await inBothOrders(baseline, (first, second) => storeCosts(first, second, roundMs))),
-    ...(await inBothOrders(baseline, (...both) => actorCosts(both, actorLoads, roundMs))),
+    ...(await collectRounds(print, baseline, (...args) => storeCosts(roundMs, ...args))),
+    ...(await collectRounds(print, baseline, (...args) =>
+      actorCosts(actorLoads, roundMs, ...args),
+    )),
   ]);
   return (await compareOrders(print, baseline, roundMs / 2)) && isMet;
 }
@@ -100,7 +112,9 @@ async function findBaseline(print: Print): Promise<string> {
 }
 
 async function compareOrders(print: Print, baseline: string, roundMs: number): Promise<boolean> {
-  const costs = await inBothOrders(baseline, (...both) => actorCosts(both, orderLoads, roundMs));
+  const costs = await collectRounds(print, baseline, (...args) =>
+    actorCosts(orderLoads, roundMs, ...args),
+  );
   const isMet = compareCosts(print, costs);
   const rowOf = (load: string): Costs => costs.find(([name]) => name === load)!;
   const [narrow, wide] = [rowOf('children, 10 a parent'), rowOf('children, 500 a parent')];
@@ -119,13 +133,35 @@ function ratioOf([load, own, baseline]: Costs): number {
   return ratio;
 }
 
+/** Measures all loads, and adds further rounds to those that exceed the limit. */
+export async function collectRounds(
+  print: Print,
+  baseline: string,
+  measure: Measure,
+): Promise<Costs[]> {
+  const costs = await inBothOrders(baseline, measure);
+  const suspects = costs.filter((row) => row[0] !== memoryRow && ratioOf(row) > ratioMax);
+  if (suspects.length === 0) return costs;
+  const names = suspects.map(([load]) => load);
+  const further: Costs[] = [];
+  for (const _ of range(furtherPairCount))
+    further.push(...(await inBothOrders(baseline, measure, names)));
+  return costs.map((row) => {
+    const pairs = [row, ...further.filter(([load]) => load === row[0])];
+    const ratios = pairs.map((pair) => ratioOf(pair).toFixed(2));
+    if (pairs.length > 1) print(`  ${row[0]}, in each pair of runs: ${ratios.join(', ')}`);
+    return [row[0], pairs.flatMap(([, own]) => own), pairs.flatMap(([, , other]) => other)];
+  });
+}
+
 /** Measures with each checkout in first place, and returns the mean of the two runs. */
 export async function inBothOrders(
   baseline: string,
-  costsOf: (first: string, second: string) => Promise<readonly Costs[]>,
+  measure: Measure,
+  names?: readonly string[],
 ): Promise<Costs[]> {
-  const ownFirst = await costsOf(thisCheckout, baseline);
-  const baselineFirst = await costsOf(baseline, thisCheckout);
+  const ownFirst = await measure(thisCheckout, baseline, names);
+  const baselineFirst = await measure(baseline, thisCheckout, names);
   const meanOf = (a: readonly number[], b: readonly number[]): number[] =>
     a.map((micros, round) => (micros + b[round]!) / 2);
   return ownFirst.map(([load, own, other], n) => {
@@ -148,7 +184,10 @@ export function compareCosts(print: Print, costs: readonly Costs[]): boolean {
 }
 
 /** Measures the servers only, since the load generator is no part of the product. */
-async function storeCosts(first: string, second: string, roundMs: number): Promise<Costs[]> {
+async function storeCosts(
+  roundMs: number,
+  ...[first, second, names]: Parameters<Measure>
+): Promise<Costs[]> {
   const contenders = [
     await raftchartContender(makeBenchFolder(), join(first, 'dist/cli/main.js')),
     await raftchartContender(makeBenchFolder(), join(second, 'dist/cli/main.js')),
@@ -162,6 +201,7 @@ async function storeCosts(first: string, second: string, roundMs: number): Promi
       await runAndClose(load, { operations: benchKeyCount });
     }
     for (const [name, workload] of Object.entries(storeLoads)) {
+      if (names?.includes(name) === false) continue;
       const [own, other] = await measureStores(contenders, workload, roundMs);
       costs.push([name, own!, other!]);
     }
@@ -252,9 +292,9 @@ async function runInTurns(sides: readonly Side[], totalMs: number): Promise<numb
 
 /** Measures the servers together with the client, which uses `connect`. */
 async function actorCosts(
-  [first, second]: readonly [string, string],
   loads: Readonly<Record<string, Load>>,
   roundMs: number,
+  ...[first, second, names]: Parameters<Measure>
 ): Promise<Costs[]> {
   const options = { serverCount: 3, watches: true };
   const systems = [
@@ -266,7 +306,9 @@ async function actorCosts(
   await withSystems(systems, async (clients) => {
     for (const [name, load] of Object.entries(loads)) {
       const [operation, inFlight, warmUpSeconds] = load;
+      // A load always runs among the instances of the loads before it.
       for (const client of clients.values()) await client.call('prepare', operation);
+      if (names?.includes(name) === false) continue;
       const sides = [...clients.values()].map((client) => ({
         run: (ms: number) => client.call('turn', operation, inFlight, ms),
         cpuSeconds: () => client.call('cpuSeconds'),
@@ -279,6 +321,7 @@ async function actorCosts(
         megabytes[side].push((await clients.get(side)!.call('residentBytes')) / 1e6);
     }
   });
-  if (loads === orderLoads) costs.push([memoryRow, megabytes.raftchart, megabytes.baseline]);
+  if (loads === orderLoads && names === undefined)
+    costs.push([memoryRow, megabytes.raftchart, megabytes.baseline]);
   return costs;
 }
