@@ -48,6 +48,11 @@ export abstract class CappedCluster extends ProcessCluster {
     };
   }
 
+  /** Returns the end of each server's log. */
+  lastLines(): string {
+    return this.members.map((server) => this.processOf(server)!.lastLines(10)).join('\n');
+  }
+
   #probeServer(server: ServerIndex): Promise<ProbeReport> {
     const child = this.processOf(server)!;
     const path = join(this.folder, `${child.pid}.json`);

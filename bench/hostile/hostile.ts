@@ -20,6 +20,8 @@ interface Measurement extends ProbeReport {
   readonly outcome: string;
   readonly seconds: number;
   readonly electionCount: number;
+  /** The last lines of each server's log, which tell why an election took place. */
+  readonly logs: string;
 }
 
 /** Runs all cases, or only the one with the number `caseNumber`, counted from 1. */
@@ -32,10 +34,10 @@ export async function run(print: Print, caseNumber?: number): Promise<boolean> {
     const { family, name, electionsMax = 0 } = hostileCase;
     try {
       const result = await measure(hostileCase, join(parent, String(index)));
-      const { outcome, seconds, blockMs, residentBytes, electionCount } = result;
+      const { outcome, seconds, blockMs, residentBytes, electionCount, logs } = result;
       const figures = [seconds, blockMs, residentBytes / mebibyte].map(formatNumber);
       rows.push([String(index + 1), family, name, ...figures, String(electionCount), outcome]);
-      if (electionCount > electionsMax) misses.push(`${name}: ${electionCount} elections`);
+      if (electionCount > electionsMax) misses.push(`${name}: ${electionCount} elections\n${logs}`);
     } catch (error) {
       misses.push(`${name}: ${(error as Error).message}`);
     }
@@ -62,7 +64,14 @@ async function measure(hostileCase: HostileCase, folder: string): Promise<Measur
       });
       const { term } = await cluster.waitUntilCaughtUp();
       const seconds = (performance.now() - startMs) / 1_000;
-      return { ...(await cluster.probe()), outcome, seconds, electionCount: term - termBefore };
+      const report = await cluster.probe();
+      return {
+        ...report,
+        outcome,
+        seconds,
+        electionCount: term - termBefore,
+        logs: cluster.lastLines(),
+      };
     });
   } finally {
     rmSync(folder, { recursive: true, force: true });

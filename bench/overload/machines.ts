@@ -1,4 +1,5 @@
 /** The module for `serve --machines`: a counter with a costly step, and a job that never ends. */
+import { hash } from 'node:crypto';
 import { assign, createMachine, setup } from 'xstate';
 import type { Replicated } from '../../services/replicated/replicate.js';
 
@@ -9,19 +10,16 @@ const { activity, replicate }: typeof import('../../index.js') = await import(pa
 /** How often this process has started the job's activity. */
 export const attempts = { count: 0 };
 
-function costlyHash(seed: number): number {
-  let hash = seed;
-  for (let n = 0; n < 700_000; n++) hash = Math.imul(hash ^ n, 0x01000193);
-  return hash;
-}
+/** Hashing this takes about 1 ms. The cost of a loop would change whenever V8 compiles it again. */
+const ballast = new Uint8Array(700_000);
 
 const counter = createMachine({
-  context: { count: 0, hash: 0 },
+  context: { count: 0, hash: '' },
   on: {
     add: {
       actions: assign(({ context }) => ({
         count: context.count + 1,
-        hash: costlyHash(context.hash),
+        hash: hash('sha512', ballast),
       })),
     },
   },

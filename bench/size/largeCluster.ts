@@ -36,7 +36,7 @@ const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
 /** Runs and prints the benchmark. Returns false after a long event-loop pause or an election. */
 export async function run(print: Print, keys = defaultKeyCount): Promise<boolean> {
   print(`Three servers, ${formatNumber(keys)} keys of 16 bytes, values of 100`);
-  const servers = await createMonitoredServers(join(makeBenchFolder(), 'filled'), 3);
+  const servers = await createMonitoredServers(join(makeBenchFolder(), 'filled'), 3, noSnapshots);
   await fillServers(servers, keys, print);
   const missedTargets: string[] = [];
   for (const fault of faults) {
@@ -65,7 +65,7 @@ async function fillServers(servers: readonly MonitoredServer[], keys: number, pr
   const { operations, seconds } = await runAndClose(load, { operations: keys });
   const rate = formatNumber(operations / seconds);
   print(`  filled, ${fillWritesInFlight} outstanding: ${rate} SETs per second`);
-  for (const server of runningServers) await server.compact(keys);
+  for (const server of runningServers) await server.compact();
   for (const server of runningServers) await server.kill();
 }
 
@@ -225,11 +225,11 @@ function printPauses(
   return missedTargets;
 }
 
-/** Returns a server on a copy of `server`'s folder, with automatic snapshots disabled. */
+/** Returns a server on a copy of `server`'s folder. */
 function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServer {
   const { folder, id } = server.options;
   const copy = join(dirname(dirname(folder)), name, id);
   // Skip sockets, which cannot be copied. A killed server leaves the socket of its lock behind.
   cpSync(folder, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() });
-  return new MonitoredServer({ ...server.options, folder: copy, settings: noSnapshots });
+  return new MonitoredServer({ ...server.options, folder: copy });
 }

@@ -83,11 +83,11 @@ export class MonitoredServer {
     return this.waitForStatus('a snapshot', ({ snapshotIndex }) => snapshotIndex >= targetIndex);
   }
 
-  /** Takes a snapshot once `entries` entries are applied, and waits for log compaction. */
-  async compact(entries: number): Promise<void> {
-    await this.waitForStatus(
-      'all entries to be applied',
-      ({ lastApplied }) => lastApplied >= entries,
+  /** Takes a snapshot once the whole log is applied, and waits for log compaction. */
+  async compact(): Promise<void> {
+    const earlierCount = this.reports().length;
+    await this.waitForReport('all entries to be applied', (reports) =>
+      firstMatchingReportMs(reports.slice(earlierCount), (it) => it.lastApplied === it.lastIndex),
     );
     await this.snapshot();
     await this.waitForStatus('a compacted log', ({ baseIndex }) => baseIndex > 0);
