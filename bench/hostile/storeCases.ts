@@ -9,7 +9,7 @@ import { type HostileCase, outcomeOf } from './hostileCase.js';
 
 const mebibyte = 1024 * 1024;
 
-interface StoreCase {
+interface StoreCase extends Pick<HostileCase, 'electionsMax'> {
   /** Default: 400mb. */
   readonly maxmemory?: string;
   readonly prepare?: (redis: Redis) => Promise<unknown>;
@@ -18,10 +18,11 @@ interface StoreCase {
 }
 
 function storeCase(family: string, name: string, definition: StoreCase): HostileCase {
-  const { maxmemory = '400mb', prepare, attack } = definition;
+  const { maxmemory = '400mb', electionsMax = 0, prepare, attack } = definition;
   return {
     family,
     name,
+    electionsMax,
     createCluster: (folder, layout) => new StoreCluster(folder, layout, maxmemory),
     async run(cluster, startMeasuring) {
       const ports = new Set([await cluster.leaderPort(), ...cluster.memberPorts]);
@@ -99,6 +100,7 @@ export const storeCases: readonly HostileCase[] = [
     attack: script('return setmetatable({}, { __index = function() while true do end end }).x'),
   }),
   storeCase('scripts', 'slow calls of cjson and of a pattern', {
+    electionsMax: 1,
     attack: script(`local json = '[' .. string.rep('1.5,', 500000) .. '1]'
       for i = 1, 5 do cjson.decode(json) end
       return string.find(string.rep('a', 100000), '^a-a-a-b')`),
