@@ -61,6 +61,7 @@ export async function measureOverload(
     return outcome;
   };
   let capacity = await closedLoopRate(call);
+  let slowestRate = capacity;
   let isMet = totals.done === callCount;
   if (!isMet) print(`${callCount - totals.done} calls of the closed loops failed.`);
   const runs: Run[] = [];
@@ -76,9 +77,17 @@ export async function measureOverload(
   ) {
     const run = await runOpenLoop(target, call, { factor, capacity, seconds });
     runs.push(run);
-    capacity = Math.max(capacity, run.bestRate, await closedLoopRate(call));
+    const rateAfter = await closedLoopRate(call);
+    capacity = Math.max(capacity, run.bestRate, rateAfter);
+    slowestRate = Math.min(slowestRate, rateAfter);
   }
   print(`Capacity: ${formatNumber(capacity)} calls/s.`);
+  if (slowestRate < 0.8 * capacity) {
+    const percent = formatNumber((100 * slowestRate) / capacity);
+    print(
+      `A closed loop reached only ${percent} % of that, so the machine's speed may have changed.`,
+    );
+  }
   const rows = runs.map((run) => [
     `${(run.offeredRate / capacity).toFixed(1)}x`,
     ...[run.worstRate, (100 * run.worstRate) / capacity, run.notDone, run.unknownPercent].map(
