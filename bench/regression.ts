@@ -10,7 +10,7 @@
 import assert from 'node:assert';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { minOf } from '../machines/basics/arrays.js';
+import { minOf, pushAll } from '../machines/basics/arrays.js';
 import { runAndClose, type Load as StoreLoad } from './cluster/closedLoop.js';
 import { type Contender, raftchartContender, type Workload } from './cluster/measurement.js';
 import { benchKeyCount } from './cluster/workload.js';
@@ -145,7 +145,7 @@ export async function collectRounds(
   const names = suspects.map(([load]) => load);
   const further: Costs[] = [];
   for (const _ of range(furtherPairCount))
-    further.push(...(await inBothOrders(baseline, measure, names)));
+    pushAll(further, await inBothOrders(baseline, measure, names));
   return costs.map((row) => {
     const pairs = [row, ...further.filter(([load]) => load === row[0])];
     const ratios = pairs.map((pair) => ratioOf(pair).toFixed(2));
