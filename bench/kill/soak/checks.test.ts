@@ -135,6 +135,15 @@ describe('the timeline', () => {
     },
   );
 
+  it.each([
+    [3_000, false],
+    [3_001, true],
+  ])('judges a charge that takes %i ms', async (ms, isStall) => {
+    const { timeline, pass, found } = setUp();
+    await timeline.retry('charge', 'an invoice', () => pass(ms));
+    expect(found().startsWith('stall')).toBe(isStall);
+  });
+
   it("reports the servers' states during a stall", async () => {
     const notes: string[] = [];
     let nowMs = 0;

@@ -5,6 +5,8 @@ import { type Gap, gapMs } from '../availabilityGaps.js';
 
 /** A wait of this length may become a stall, so the servers' states are recorded. */
 const slowWaitMs = 1_000;
+/** A charge makes two attempts and waits for 300 ms, so it may take longer than a call. */
+const chargeStallMsMax = 3_000;
 const lineLengthMax = 1_000;
 const retryDelayMs = 200;
 /**
@@ -81,7 +83,7 @@ export class Timeline {
     this.longestUnexplainedMs = Math.max(this.longestUnexplainedMs, unexplainedMs);
     if (unexplainedMs <= slowWaitMs) return;
     const times = `${Math.round(gapMs(gap))} ms, ${Math.round(unexplainedMs)} of them unexplained`;
-    if (unexplainedMs <= this.stallMsMax)
+    if (unexplainedMs <= Math.max(this.stallMsMax, kind === 'charge' ? chargeStallMsMax : 0))
       return this.note(`slow: a ${kind} waited for ${times}: ${subject}`);
     this.violate(`stall: a ${kind} waited for ${times}: ${subject}`);
     for (const { atMs, text } of this.#states.splice(0))
