@@ -27,7 +27,7 @@ import { formatNumber, type Print, tableLines } from './table.js';
 /** The processor time of an operation in each round, in µs: here and in the baseline. */
 export type Costs = readonly [load: string, own: readonly number[], baseline: readonly number[]];
 
-/** Measures the named loads, or all, in new clusters of two checkouts, started in this order. */
+/** Starts a cluster of each checkout in this order. Measures at least the named loads, or all. */
 type Measure = (
   first: string,
   second: string,
@@ -147,9 +147,10 @@ export async function collectRounds(
   for (const _ of range(furtherPairCount))
     pushAll(further, await inBothOrders(baseline, measure, names));
   return costs.map((row) => {
+    if (!suspects.includes(row)) return row;
     const pairs = [row, ...further.filter(([load]) => load === row[0])];
     const ratios = pairs.map((pair) => ratioOf(pair).toFixed(2));
-    if (pairs.length > 1) print(`  ${row[0]}, in each pair of runs: ${ratios.join(', ')}`);
+    print(`  ${row[0]}, in each pair of runs: ${ratios.join(', ')}`);
     return [row[0], pairs.flatMap(([, own]) => own), pairs.flatMap(([, , other]) => other)];
   });
 }
@@ -305,10 +306,10 @@ async function actorCosts(
   const megabytes = { raftchart: [] as number[], baseline: [] as number[] };
   await withSystems(systems, async (clients) => {
     for (const [name, load] of Object.entries(loads)) {
+      // The loads before a named one run too, because they leave instances and ids behind.
+      if (names?.every((it) => costs.some(([done]) => done === it))) break;
       const [operation, inFlight, warmUpSeconds] = load;
-      // A load always runs among the instances of the loads before it.
       for (const client of clients.values()) await client.call('prepare', operation);
-      if (names?.includes(name) === false) continue;
       const sides = [...clients.values()].map((client) => ({
         run: (ms: number) => client.call('turn', operation, inFlight, ms),
         cpuSeconds: () => client.call('cpuSeconds'),

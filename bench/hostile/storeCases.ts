@@ -8,6 +8,8 @@ import { StoreCluster } from './cappedCluster.js';
 import { type HostileCase, outcomeOf } from './hostileCase.js';
 
 const mebibyte = 1024 * 1024;
+const slowDecoding = `local json = '[' .. string.rep('1.5,', 500000) .. '1]'
+  for i = 1, 5 do cjson.decode(json) end`;
 
 interface StoreCase extends Pick<HostileCase, 'electionsMax'> {
   /** Default: 400mb. */
@@ -99,11 +101,10 @@ export const storeCases: readonly HostileCase[] = [
   storeCase('scripts', 'an endless loop in a metamethod', {
     attack: script('return setmetatable({}, { __index = function() while true do end end }).x'),
   }),
+  storeCase('scripts', 'slow calls of cjson', { attack: script(slowDecoding) }),
   storeCase('scripts', 'slow calls of cjson and of a pattern', {
     electionsMax: 1,
-    attack: script(`local json = '[' .. string.rep('1.5,', 500000) .. '1]'
-      for i = 1, 5 do cjson.decode(json) end
-      return string.find(string.rep('a', 100000), '^a-a-a-b')`),
+    attack: script(`${slowDecoding} return string.find(string.rep('a', 100000), '^a-a-a-b')`),
   }),
   storeCase('commands', 'keys and members of 8 MB', {
     async attack(redis) {
