@@ -27,6 +27,8 @@ const loadFactors = [2, 5];
 /** The load is this much higher, so that a slightly better capacity needs no further run. */
 const loadMargin = 1.1;
 const runsMax = 5;
+/** The share of the capacity that each half of a run must reach. */
+const shareMin = 0.8;
 /** A generator that is busier than this may be the bottleneck. */
 const utilizationMax = 0.9;
 const closedLoopWidths = [32, 128, 512];
@@ -82,7 +84,7 @@ export async function measureOverload(
     slowestRate = Math.min(slowestRate, rateAfter);
   }
   print(`Capacity: ${formatNumber(capacity)} calls/s.`);
-  if (slowestRate < 0.8 * capacity) {
+  if (slowestRate < shareMin * capacity) {
     const percent = formatNumber((100 * slowestRate) / capacity);
     print(
       `A closed loop reached only ${percent} % of that, so the machine's speed may have changed.`,
@@ -112,7 +114,7 @@ export async function measureOverload(
 
 function missedTargets(run: Run, capacity: number): string[] {
   const targets: [isMet: boolean, description: string][] = [
-    [run.worstRate >= 0.8 * capacity, 'at least 80 % of the capacity'],
+    [run.worstRate >= shareMin * capacity, `at least ${100 * shareMin} % of the capacity`],
     [run.unknownPercent < 1, 'less than 1 % of unknown outcomes'],
     [run.incidents.every((count) => count === 0), 'no election, unready server or lost work'],
     [run.operatorMs < Infinity, 'no failed request of the operator'],
