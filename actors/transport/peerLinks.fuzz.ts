@@ -125,6 +125,15 @@ export const playPeers = onVirtualNode(async (node, dice) => {
   await Promise.all([open(unlucky, 's2'), closeAll([unlucky, own])]);
 });
 
+/** Leaves out the votes. Heartbeats that follow the same entry may arrive in any order. */
+function inRequiredOrder(messages: readonly Message[]): Message[] {
+  return messages
+    .filter(({ type }) => type !== 'RequestVoteResponse')
+    .map((it) =>
+      it.type === 'AppendEntriesRequest' && it.entries.length === 0 ? { ...it, term: 0 } : it,
+    );
+}
+
 export const playMessages = onVirtualNode(async (node, dice) => {
   const options = { messageBytesMax: dice.pick([70_000, 600_000, 1_200_000]), silenceMs: 500 };
   const [a, b, servers] = [
@@ -182,9 +191,8 @@ export const playMessages = onVirtualNode(async (node, dice) => {
     if (dice.oneIn(4)) await node.sleep(0.25);
   }
   await node.sleep(50);
-  const isOrdered = ({ type }: Message) => type !== 'RequestVoteResponse';
   same('messages within the limit arrive', b.messages.length, sent.length);
-  same('only votes overtake entries', b.messages.filter(isOrdered), sent.filter(isOrdered));
+  same('only votes overtake entries', inRequiredOrder(b.messages), inRequiredOrder(sent));
   // A cut connection delivers nothing, not even its end. The peer responds to what it gets.
   b.messages$.subscribe(() => b.send('s1', 0, vote('s2')));
   await node.sleep(600);
