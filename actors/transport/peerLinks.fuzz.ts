@@ -191,7 +191,8 @@ export const playMessages = onVirtualNode(async (node, dice) => {
     if (dice.oneIn(4)) await node.sleep(0.25);
   }
   await node.sleep(50);
-  same('messages within the limit arrive', b.messages.length, sent.length);
+  const byTerm = b.messages.toSorted((first, second) => first.term - second.term);
+  same('messages within the limit arrive', byTerm, sent);
   same('only votes overtake entries', inRequiredOrder(b.messages), inRequiredOrder(sent));
   // A cut connection delivers nothing, not even its end. The peer responds to what it gets.
   b.messages$.subscribe(() => b.send('s1', 0, vote('s2')));

@@ -87,6 +87,8 @@ export interface Assignment {
   readonly key?: string;
   /** Whether the attempt under the replaced claim counts as interrupted. */
   readonly wasLost?: boolean;
+  /** Whether no attempt has begun under the released claim. It needs feature level 10. */
+  readonly isUnused?: true;
   /** It is charged when the attempt begins. */
   readonly rate?: RateCharge;
 }

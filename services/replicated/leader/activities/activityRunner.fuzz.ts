@@ -44,8 +44,6 @@ class Job {
   outcome: string | undefined;
   /** Why the latest claim has no attempt any more, while it is still stored. */
   orphanedBy: 'worker' | 'transfer' | undefined;
-  /** Whether a leader has gone with the claim of the invoking step, and never had a slot for it. */
-  hasSkippedAttempt = false;
   failures = 0;
   losses = 0;
   notBeforeMs = 0;
@@ -181,7 +179,7 @@ class Attempts {
 
   #onAttempt({ call, done }: OfferedAttempt, worker: WorkerModel | undefined): boolean {
     const job = this.#jobs.find(({ key }) => key === call.input)!;
-    const { id = call.id, token = 0, attempt = Number(job.hasSkippedAttempt) } = job.latest ?? {};
+    const { id = call.id, token = 0, attempt = 0 } = job.latest ?? {};
     const needsWorker = this.#options.workerOnly || job.orphanedBy === 'worker';
     // If the response to its acceptance is lost, an attempt starts after its probation has begun.
     const slackMs = this.#isLossy ? 200 : 0;
@@ -231,16 +229,6 @@ class Attempts {
       checkEqual(`the abort code of ${job.key}`, running.call.signal.reason?.code, code);
       running.done({ output: 'too late' });
     });
-  }
-
-  /**
-   * Whether the invoking step has claimed a job whose slot another job then took. The next leader
-   * cannot tell such a claim from an attempt. No other claim may outlast its attempt.
-   */
-  #hasUnusedClaim({ key, latest, outcome, hasSkippedAttempt }: Job): boolean {
-    if (latest || outcome || hasSkippedAttempt) return false;
-    const { claim } = this.#group.store.get(`m/${key}`)!.activities[0]!;
-    return claim !== undefined && claim.worker === undefined;
   }
 
   #lose(job: Job): void {
@@ -323,11 +311,10 @@ class Attempts {
     },
     elect: () => {
       const isTransferred = this.#dice.oneIn(2);
-      const overtaken = this.#jobs.filter((it) => this.#hasUnusedClaim(it));
-      for (const job of overtaken) job.hasSkippedAttempt = true;
-      const claimed = [...this.#jobsOn(undefined), ...overtaken];
-      for (const job of this.#jobs.filter((it) => it.orphanedBy === 'transfer').concat(claimed)) {
-        job.orphanedBy = isTransferred && claimed.includes(job) ? 'transfer' : undefined;
+      for (const job of this.#jobs
+        .filter((it) => it.orphanedBy === 'transfer')
+        .concat(this.#jobsOn(undefined))) {
+        job.orphanedBy = isTransferred && job.running ? 'transfer' : undefined;
         if (job.orphanedBy === undefined) this.#lose(job);
         this.#abort(job, 'ACTIVITY_REASSIGNED');
       }

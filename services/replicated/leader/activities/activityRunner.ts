@@ -51,6 +51,7 @@ import type { RatePolicy } from './ratePolicy.js';
 import type { ServerWorker } from './serverWorker.js';
 import { TurnBudget } from './turnBudget.js';
 import { UnreadActivities } from './unreadActivities.js';
+import { UnusedClaims } from './unusedClaims.js';
 import { type Wait, WaitList } from './waitList.js';
 import { type DispatcherOptions, type LongestWait, WorkerDispatcher } from './workerDispatcher.js';
 
@@ -103,6 +104,7 @@ export class ActivityRunner {
   readonly workers: WorkerDispatcher;
   readonly #options: RunnerOptions & RunOptions;
   readonly #outcomes: OutcomeBatcher;
+  readonly #unusedClaims: UnusedClaims;
   readonly #lanes = new Map<string | AnyActorLogic, Lane<Task>>();
   readonly #tasks = new PagedMap<number, Task>(Number);
   readonly #waits = new WaitList();
@@ -131,6 +133,7 @@ export class ActivityRunner {
 
   constructor(options: RunnerOptions) {
     this.#outcomes = new OutcomeBatcher(options.leaderContext);
+    this.#unusedClaims = new UnusedClaims(options);
     const propose: RunOptions['propose'] = (command, onSettled) =>
       command.kind === 'settle'
         ? this.#outcomes.propose(command, onSettled)
@@ -499,7 +502,7 @@ export class ActivityRunner {
     const needsBarrier =
       !commands.isApplied && [...this.#lanes.values()].some((lane) => lane.hasReservations);
     if (assignments.length > 0) leaderContext.propose(worker!.heartbeat);
-    else if (!needsBarrier) return !this.isBusy;
+    else if (!needsBarrier) return !this.isBusy && this.#unusedClaims.isEmpty;
     do {
       const batch = assignments.splice(0, workerLimits.assignmentsMax);
       commands.pendingCount++;
@@ -550,19 +553,19 @@ export class ActivityRunner {
   /** Starts an activity once this leader's claim on it has been applied, and it has a slot. */
   start(pending: PendingActivity): void {
     if (this.#isStopped) return;
-    const { getStore, leaderContext } = this.#options;
-    const [task, { number, claim }] = [this.#taskOf(pending), pending.activity];
+    const [task, { activity }] = [this.#taskOf(pending), pending];
     this.#computeKeys(task.lane);
     // A claim has no token if it is older than the rate limit, or if its proposal seemed lost.
-    const lacksToken = task.bucket !== undefined && (task.state !== 'claiming' || !claim!.rate);
-    if (!lacksToken && !task.lane.admits(task)) this.#transition(task, 'due');
-    else if (!lacksToken && !isClaimOutdated(getStore(), pending)) {
+    const lacksToken =
+      task.bucket !== undefined && (task.state !== 'claiming' || !activity.claim!.rate);
+    if (!lacksToken && !task.lane.admits(task)) {
+      this.#transition(task, 'due');
+      if (this.#unusedClaims.canUndoAttempts) this.#unusedClaims.add(activity);
+    } else if (!lacksToken && !isClaimOutdated(this.#options.getStore(), pending)) {
       if (this.#transition(task, 'claimed')) this.#run(task, pending);
     } else if (this.#transition(task, 'claimOutdated')) {
-      const assignments = [{ number, replaces: claim!.token }];
-      leaderContext.propose({ kind: 'assign', assignments }, () => {
-        if (this.#transition(task, 'claimReleased')) this.#delay(task, backoffMs('proposal'));
-      });
+      this.#unusedClaims.add(activity);
+      this.#delay(task, backoffMs('proposal'));
     }
   }
 
@@ -608,6 +611,7 @@ export class ActivityRunner {
   stop(): void {
     this.#isStopped = true;
     this.#outcomes.clear();
+    this.#unusedClaims.stop();
     this.workers.stop();
     this.#options.getStore().activities.stopTracking();
     // The lanes are dropped as a whole, which is faster than a transition for each task.
@@ -728,13 +732,15 @@ export class ActivityRunner {
         else if (isDraining()) break;
         else {
           this.#transition(task, 'turnOnLeader');
-          if (this.#isClaimed(pending)) this.start(pending);
+          if (this.#isClaimed(pending) && !this.#unusedClaims.has(pending.activity))
+            this.start(pending);
           else tasks.push(task);
         }
       }
     }
     if (tasks.length === 0) return;
     this.#isClaiming = true;
+    this.#unusedClaims.flush();
     const numbers = tasks.map(({ number }) => number);
     const charges = tasks
       .filter((it) => it.bucket)

@@ -15,7 +15,6 @@ export type AttemptState =
   | 'eligible'
   | 'moving'
   | 'claiming'
-  | 'releasing'
   | 'running'
   | 'unassigned'
   | 'assigned'
@@ -33,7 +32,6 @@ export type AttemptEvent =
   | 'laneChanged' //    a deploy has changed its code or its input
   | 'claimed' //        the log has this leader's claim
   | 'claimOutdated' //  that claim is for other code than the active one, or has no token
-  | 'claimReleased' //  the leader has given it back
   | 'claimLost' //      the proposal of a claim has had no effect
   | 'workerClaimed' //  the log has an offer to a worker, or its claim
   | 'passedOn' //       the log has assigned the running attempt to this server's own worker
@@ -58,7 +56,7 @@ interface StateConfig {
 /** The log decides. A claim whose proposal seemed lost may take effect later. */
 const followLog = {
   claimed: 'running',
-  claimOutdated: 'releasing',
+  claimOutdated: 'delayed',
   workerClaimed: 'assigned',
   end: 'ended',
 } as const;
@@ -72,7 +70,7 @@ const leaveQueue = {
 } as const;
 
 export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
-  /** The initial state. It lasts for the delay before a retry. */
+  /** The initial state. It lasts for the delay before a retry, or after an outdated claim. */
   delayed: { place: 'none', on: { ...followLog, due: 'queued' } },
   queued: { place: 'queue', isWaiting: true, on: leaveQueue },
   /** Like a delay, this wait is intended, so it raises no alert. */
@@ -96,11 +94,6 @@ export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
     ratePlace: 'token',
     isWaiting: true,
     on: { ...followLog, claimLost: 'queued', laneChanged: 'queued' },
-  },
-  /** The leader gives an outdated claim back, which does not count as an interruption. */
-  releasing: {
-    place: 'slot',
-    on: { ...followLog, claimReleased: 'delayed', laneChanged: 'queued' },
   },
   /** The leader runs the function, and then proposes its outcome (`activityRun.ts`). */
   running: { place: 'slot', on: { passedOn: 'assigned', end: 'ended' } },

@@ -120,7 +120,9 @@ export function assignActivity(
   if (replacesOffer && !activity.claim?.isOffer) return;
   if (worker === undefined) {
     const count = wasLost && { interruptions: (activity.interruptions ?? 0) + 1 };
-    return void replaceActivity(store, pending, { ...withoutClaim(activity, instance), ...count });
+    const released = withoutClaim(activity, instance);
+    const undone = assignment.isUnused && activity.claim && { attempt: released.attempt! - 1 };
+    return void replaceActivity(store, pending, { ...released, ...count, ...undone });
   }
   if (assignment.isServer) {
     if (activity.claim === undefined || leaseMs === undefined) return;
