@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fromCallback } from 'xstate';
+import { capabilities } from '../../../../actors/capabilities.js';
 import { overrideLimits } from '../../../../testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
@@ -7,6 +8,7 @@ import {
 } from '../../../../testSupport/actorProbes/simulatedInterrupter.js';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
 import {
+  assignActivity,
   claimActivities,
   findPendingActivity,
   idempotencyKeyOf,
@@ -28,6 +30,7 @@ import { attachSearch } from '../searchHooks.js';
 import type { OfferedAttempt } from './activityRun.js';
 import { ActivityRunner } from './activityRunner.js';
 import { keyOf, keysOf } from './concurrencyKeys.js';
+import { isInDoubt } from './doubt.js';
 import { Lane } from './lane.js';
 
 /** Returns a runner whose proposals are never applied, with two activities that wait. */
@@ -83,14 +86,6 @@ it('a claimed activity starts once, and aborts when a worker takes it over', () 
   expect(attempts()).toEqual(['aborted']);
 });
 
-it('a claimed activity waits for its concurrency limit, and needs no second claim', () => {
-  const { log, claim, attempts, propose } = setUp();
-  for (const number of [1, 2]) claim(number);
-  expect(attempts()).toEqual(['running']);
-  log.send({ type: 'cancel' }, 0, 'a');
-  expect([attempts(), propose.mock.calls]).toEqual([['aborted', 'running'], []]);
-});
-
 it('the leader claims an activity whose last worker has left', () => {
   const { runner, heartbeat, propose } = setUp();
   heartbeat();
@@ -122,7 +117,7 @@ it('the leader releases its claim for an earlier version, instead of starting un
   const { runner, claim, propose, attempts } = setUp();
   runner.start(claim(1, { release: 1 }));
   expect(attempts()).toEqual([]);
-  expect(propose.mock.lastCall![0].assignments).toEqual([{ number: 1, replaces: 7 }]);
+  expect(propose.mock.calls[0]![0].assignments).toMatchObject([{ number: 1, replaces: 7 }]);
 });
 
 it('the wait for a worker is measured until an attempt begins', () => {
@@ -172,13 +167,13 @@ function lead(options: ActivityOptions<AnyConcurrency> = {}, overrides: object =
     settle();
   };
   const running = (): number[] => {
-    for (settle(); leader.pending[0]?.kind === 'claim'; leader.end()) {
-      for (const claimed of claimActivities(store, leader.pending[0], {
-        term: 1,
-        index: store.revision,
-        at: 0,
-      }))
-        runner.start(claimed);
+    const isOwn = (command: any): boolean =>
+      command?.kind === 'claim' || command?.assignments?.[0]?.isUnused;
+    for (settle(); isOwn(leader.pending[0]); leader.end()) {
+      const [command, entry] = [leader.pending[0], { term: 1, index: store.revision, at: 0 }];
+      for (const assignment of command.assignments ?? []) assignActivity(store, assignment, entry);
+      if (command.kind === 'claim')
+        for (const claimed of claimActivities(store, command, entry)) runner.start(claimed);
       settle();
     }
     return attempts.flatMap(({ call, pending }) =>
@@ -191,6 +186,7 @@ function lead(options: ActivityOptions<AnyConcurrency> = {}, overrides: object =
 }
 
 const own = { claim: { term: 1, token: 7 } };
+const first = { ...own, uid: 'u', attempt: 1 };
 const remote = { claim: { ...own.claim, worker: 'w' } };
 
 it('the longest wait includes the queue on the leader, but not the delay of a retry', () => {
@@ -248,6 +244,63 @@ it('a claim in the step does not pass an older activity of its key', () => {
   set(2, { input: 'b' });
   set(3, { ...own, input: 'b' });
   expect([attempts.length, running()]).toEqual([0, [1, 2]]);
+});
+
+describe('a claim in the step whose slot another activity has taken', () => {
+  const givenBack = { kind: 'assign', assignments: [{ number: 2, replaces: 7, isUnused: true }] };
+
+  function overtake(level: number = capabilities.safeCalls) {
+    const leader = lead({ concurrency: 1 });
+    leader.store.semanticsLevel = level;
+    leader.set(1, first);
+    leader.set(2, first);
+    const stored = () => findPendingActivity(leader.store, 2)!.activity;
+    return { ...leader, stored };
+  }
+
+  it('leaves nothing that the next leader would take for a lost attempt', () => {
+    const { running, store, stored } = overtake();
+    expect([running(), stored().claim]).toEqual([[1], undefined]);
+    claimActivities(store, { kind: 'claim', numbers: [2] }, { term: 2, index: 99, at: 0 });
+    expect([stored().attempt, stored().interruptions]).toEqual([1, undefined]);
+    expect(isInDoubt(stored(), new Error('declined'))).toBe(false);
+  });
+
+  it('starts no attempt while its release may still apply', () => {
+    const { set, end, clock, pending, attempts, running } = overtake();
+    expect(end(false)).toEqual(givenBack);
+    set(1, null);
+    expect([attempts.length, end().kind]).toEqual([1, 'claim']);
+    clock.advance(100);
+    expect(pending[0]).toEqual(givenBack);
+    expect([running(), attempts[1]!.call.attempt]).toEqual([[2], 1]);
+  });
+
+  it('delays a handover until it is given back', () => {
+    const { set, runner, running, server } = overtake();
+    server.isDraining = true;
+    set(1, null);
+    expect([runner.drain(undefined), running(), runner.drain(undefined)]).toEqual([
+      false,
+      [],
+      true,
+    ]);
+  });
+
+  it('is not proposed again by a former leader', () => {
+    const { end, runner, clock, pending } = overtake();
+    end(false);
+    runner.stop();
+    clock.advance(100);
+    expect(pending).toEqual([]);
+  });
+
+  it('stays at a feature level that cannot undo its attempt', () => {
+    const { set, pending, attempts } = overtake(capabilities.safeCalls - 1);
+    expect([attempts.length, pending]).toEqual([1, []]);
+    set(1, null);
+    expect([attempts.length, pending]).toEqual([2, []]);
+  });
 });
 
 it('an activity in a moving shard takes no slot, and keeps its age if the shard stays', () => {
@@ -619,10 +672,12 @@ describe('the runner', () => {
   });
 
   it('keeps one delay for an activity whose claim a deploy has outdated', () => {
-    const { set, clock, end, runner, store } = lead();
+    const { set, clock, end, runner, store, running, attempts } = lead();
     set(1);
-    runner.start(putActivity(store, 1, { claim: { ...own.claim, release: 1 } }));
-    expect([end().kind, end().kind, clock.timers]).toEqual(['claim', 'assign', 1]);
+    runner.start(putActivity(store, 1, { ...first, claim: { ...own.claim, release: 1 } }));
+    expect([end().kind, running(), clock.timers]).toEqual(['claim', [], 1]);
+    clock.advance(100);
+    expect([running(), attempts[0]!.call.attempt]).toEqual([[1], 1]);
   });
 
   it('claims at most 256 activities of a lane in one command', () => {
