@@ -287,6 +287,16 @@ describe('a claim in the step whose slot another activity has taken', () => {
     ]);
   });
 
+  it('delays no handover while its shard moves, and is given back if the shard stays', () => {
+    const { set, runner, store, running, stored, clock } = overtake();
+    store.setServed(allShardsBut('m/2'));
+    set(1, null);
+    expect([running(), runner.drain(undefined), stored().attempt]).toEqual([[], true, 1]);
+    store.setServed(() => true);
+    clock.advance(100);
+    expect([running(), stored().attempt]).toEqual([[], 0]);
+  });
+
   it('is not proposed again by a former leader', () => {
     const { end, runner, clock, pending } = overtake();
     end(false);

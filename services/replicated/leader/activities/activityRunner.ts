@@ -502,7 +502,7 @@ export class ActivityRunner {
     const needsBarrier =
       !commands.isApplied && [...this.#lanes.values()].some((lane) => lane.hasReservations);
     if (assignments.length > 0) leaderContext.propose(worker!.heartbeat);
-    else if (!needsBarrier) return !this.isBusy && this.#unusedClaims.isEmpty;
+    else if (!needsBarrier) return !this.isBusy && !this.#unusedClaims.isBusy;
     do {
       const batch = assignments.splice(0, workerLimits.assignmentsMax);
       commands.pendingCount++;

@@ -7,7 +7,7 @@
  */
 import { capabilities } from '../../../../actors/capabilities.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import { findPendingActivity } from '../../log/applying/activityClaims.js';
+import { findClaimedActivity, findPendingActivity } from '../../log/applying/activityClaims.js';
 import type { Activity } from '../../model/state/instance.js';
 import { type Assignment, workerLimits } from '../../model/workerProtocol.js';
 import type { DispatcherOptions } from './workerDispatcher.js';
@@ -25,8 +25,12 @@ export class UnusedClaims {
     this.#options = options;
   }
 
-  get isEmpty(): boolean {
-    return this.#tokens.size === 0;
+  /** Whether a handover should wait. No claim can be given back while its shard moves. */
+  get isBusy(): boolean {
+    const store = this.#options.getStore();
+    return this.#tokens
+      .entries()
+      .some(([number, token]) => findClaimedActivity(store, { number, token }));
   }
 
   /** Whether the log can take back the number of an attempt together with its claim. */
