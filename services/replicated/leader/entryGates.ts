@@ -7,15 +7,15 @@ import { ResultGate, type ResultGateHost } from '../log/results/resultGate.js';
 import { Seals } from '../log/results/seals.js';
 import { SlowSteps } from '../log/results/slowSteps.js';
 import { directRunner, type StepRunner } from '../step/stepRunner.js';
+import type { Evaluator } from './speculation/evaluator.js';
 import { Sealer, type SealerHost } from './speculation/sealer.js';
-import type { Turns } from './speculation/turns.js';
 
 export type GatesHost = SealerHost & ResultGateHost;
 
 export class EntryGates {
   readonly #host: GatesHost;
   readonly #slowSteps: SlowSteps;
-  readonly #turns: Turns;
+  readonly #evaluator: Evaluator;
   readonly #results: ResultGate;
   readonly #hashSeals: HashSealGate;
   /** The gate of the current entry. Undefined below feature level 5. */
@@ -26,7 +26,7 @@ export class EntryGates {
     const sealer = new Sealer(host, seals, slowSteps);
     this.#host = host;
     this.#slowSteps = slowSteps;
-    this.#turns = sealer.evaluator.turns;
+    this.#evaluator = sealer.evaluator;
     this.#results = new ResultGate(host, seals, slowSteps, sealer);
     this.#hashSeals = new HashSealGate(host, slowSteps);
     host.log.beforeAppend(sealer.sealEarly);
@@ -37,7 +37,7 @@ export class EntryGates {
     const { logsResults, isBounded } = this.#host.getStore();
     const entry = this.#host.log.entryAt(index)!;
     this.#slowSteps.onEntry(entry);
-    this.#turns.onCommitted(entry);
+    this.#evaluator.turns.onCommitted(entry);
     const hashSeals = isBounded ? this.#hashSeals : undefined;
     this.#current = logsResults ? this.#results : hashSeals;
     return this.#current?.admit(index) ?? true;
@@ -57,6 +57,7 @@ export class EntryGates {
   /** Call it before the store is replaced. The latest speculation still refers to it. */
   releaseStore(): void {
     this.onOtherChange();
+    this.#evaluator.dropBefore(Infinity);
     this.#host.view.context.dropStore();
   }
 
