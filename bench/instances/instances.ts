@@ -30,7 +30,7 @@ const loads = {
   events: [event, 64, 6, ['no history', ...rivals]],
   'one event': [event, 1, 3, [...rivals]],
   'events, 8 kB': [{ kind: 'event', to: 'large', hasId: false }, 64, 1, []],
-  'events with ids': [eventWithId('small'), 64, 3, []],
+  'events with ids': [eventWithId('small'), 64, 3, ['PostgreSQL']],
   'orders, 4 kB': [eventWithId('order'), 64, 3, ['PostgreSQL']],
   'orders, 40 kB': [eventWithId('largeOrder'), 64, 3, ['PostgreSQL']],
   workflows: [workflow, 64, 8, rivals],
@@ -127,14 +127,14 @@ function compare(print: Print, results: Results): boolean {
   for (const line of tableLines(['load', 'system', ...Object.values(columns), 'spread %'], rows))
     print(`  ${line}`);
 
-  const ratio = (load: LoadName, field: keyof Round, other: SystemName, otherLoad = load) =>
+  const ratio = (load: LoadName, field: keyof Round, other: SystemName) =>
     [
       `${load}: ${columns[field]}, over ${other}`,
-      figureOf(load, 'raftchart', field) / figureOf(otherLoad, other, field),
+      figureOf(load, 'raftchart', field) / figureOf(load, other, field),
     ] as const;
   printAims(print, [
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 5],
-    [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 5],
+    [...ratio('events with ids', 'perSecond', 'PostgreSQL'), '≥', 5],
     [...ratio('one event', 'medianMs', 'PostgreSQL'), '≤', 1.1],
     [...ratio('one event, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.85],
     [...ratio('workflows', 'perSecond', 'PostgreSQL'), '≥', 2],
@@ -147,7 +147,7 @@ function compare(print: Print, results: Results): boolean {
     [...ratio('orders, 4 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('orders, 40 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 3],
-    [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 3],
+    [...ratio('events with ids', 'perSecond', 'PostgreSQL'), '≥', 3],
   ]);
 }
 
