@@ -142,7 +142,6 @@ function compare(print: Print, results: Results): boolean {
     [...ratio('one workflow, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.8],
     [...ratio('events', 'totalMicros', 'no history'), '≤', 1.1],
   ]);
-  // The claims of the README.
   return printTargets(print, [
     [...ratio('orders, 4 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
     [...ratio('orders, 40 kB', 'perSecond', 'PostgreSQL'), '≥', 3],
