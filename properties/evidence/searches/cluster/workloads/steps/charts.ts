@@ -78,6 +78,10 @@ class PlainTwin {
     while (this.isComparable && this.#stepCount < history.length) {
       const entry = history[this.#stepCount++]!;
       if (isLateSpawn(entry.error)) return void (this.isComparable = false);
+      if (entry.cause === 'attempt') {
+        this.#skipAttempt(entry);
+        continue;
+      }
       this.#nowMs = entry.atMs;
       this.#take(entry);
       // A promise reports in a microtask.
@@ -85,6 +89,13 @@ class PlainTwin {
       const hasFailed = this.actor.getSnapshot().status === 'error';
       check(hasFailed === (entry.error !== undefined), 'only one side throws at', entry);
     }
+  }
+
+  /** After a restart, an activity is in doubt. Its error causes another attempt, and no step. */
+  #skipAttempt(entry: HistoryEntry): void {
+    const isError = this.report !== undefined && reportOf(...this.report)[0] === 'error';
+    check(isError && entry.attempt! > 1, 'an attempt is repeated without doubt', entry);
+    this.report = undefined;
   }
 
   #take({ cause, event, atMs, isIgnored, error }: HistoryEntry): void {
