@@ -135,6 +135,7 @@ export async function compareWithXState(
   const compare = (step: () => ComputedDraft): boolean => {
     const [expected, error] = [plain.getSnapshot(), thrownBy(() => drafts.push(step()))];
     if (timers.size > limits.timersPerInstanceMax) return false;
+    if (world.running.size > limits.activitiesPerInstanceMax) return false;
     // XState drops an activity that a last step spawns, and an instance refuses that step.
     if (error?.message.includes('would never run') === true) return false;
     checkEqual(
