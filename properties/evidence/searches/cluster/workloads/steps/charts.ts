@@ -35,8 +35,12 @@ interface PlainTimer {
 const timerLaw = 'Timers Fire in Order';
 const createEffects = (): Effects => ({ running: new Map(), effects: [] });
 
-/** XState drops an activity that a last step spawns, and an instance refuses that step. */
-const isLateSpawn = (message = ''): boolean => message.includes('would never run');
+/**
+ * An instance refuses a step that exceeds its limit on activities or children. It also refuses a
+ * last step that spawns an activity, which XState drops.
+ */
+const isRefusedSpawn = (message = ''): boolean =>
+  /would never run|activities; the limit is|more than \d+ children/u.test(message);
 
 /** A plain actor whose clock follows the history of an instance. */
 class PlainTwin {
@@ -77,11 +81,7 @@ class PlainTwin {
   async follow(history: readonly HistoryEntry[]): Promise<void> {
     while (this.isComparable && this.#stepCount < history.length) {
       const entry = history[this.#stepCount++]!;
-      if (isLateSpawn(entry.error)) return void (this.isComparable = false);
-      if (entry.cause === 'attempt') {
-        this.#skipAttempt(entry);
-        continue;
-      }
+      if (isRefusedSpawn(entry.error)) return void (this.isComparable = false);
       this.#nowMs = entry.atMs;
       this.#take(entry);
       // A promise reports in a microtask.
@@ -91,11 +91,19 @@ class PlainTwin {
     }
   }
 
-  /** After a restart, an activity is in doubt. Its error causes another attempt, and no step. */
-  #skipAttempt(entry: HistoryEntry): void {
-    const isError = this.report !== undefined && reportOf(...this.report)[0] === 'error';
-    check(isError && entry.attempt! > 1, 'an attempt is repeated without doubt', entry);
+  /**
+   * After a restart, an `activity` is in doubt. Its error causes another attempt, and no step.
+   * Returns the time until that attempt, or 0 if the last report has caused none.
+   */
+  dropReportInDoubt(activities: InstanceDescription['activities']): number {
+    const [path, choice] = this.report ?? [];
+    const held = activities.find((it: any) => it.phase === 'backoff' && it.input.path === path);
+    if (held === undefined) return 0;
+    const isError = reportOf(path!, choice!)[0] === 'error';
+    const isInDoubt = isError && path!.endsWith('activity') && held.attempt > 1;
+    check(isInDoubt, 'an attempt is repeated without doubt', held);
     this.report = undefined;
+    return 1_000 * 2 ** (held.failures - 1);
   }
 
   #take({ cause, event, atMs, isIgnored, error }: HistoryEntry): void {
@@ -181,11 +189,15 @@ export function chartWorkload(dice: Dice): Workload {
     const logicOf = (machines: Replicated<any>) => machines.actor(connection, key, key);
     const query = (fields: object): any =>
       cluster.leaderOf().server.query({ machine: key, key, ...fields });
+    let backoffMs = 0;
     const compare = async (): Promise<void> => {
       const [view, { changes }] = [query({}), query({ watch: true, after: 0 })];
       const { timers, activities }: InstanceDescription = query({ inspect: 'describe' }).inspected;
-      await twin.follow(query({ inspect: 'history' }).inspected.entries);
+      const entries: HistoryEntry[] = query({ inspect: 'history' }).inspected.entries;
+      // A failed attempt is no step, and its entry may replace an earlier one.
+      await twin.follow(entries.filter(({ cause }) => cause !== 'attempt'));
       if (!twin.isComparable) return;
+      backoffMs ||= twin.dropReportInDoubt(activities);
       const snapshot = logicOf(view.release === 2 ? second : first).resolve(view.snapshot, view);
       const [actual, expected] = [snapshot, twin.actor.getSnapshot()].map((it) =>
         renamed(describeActor(it), 's'),
@@ -225,6 +237,11 @@ export function chartWorkload(dice: Dice): Workload {
     const isInStep = async () => {
       await compare();
       if (!isActive()) return true;
+      if (backoffMs > 0) {
+        await sleep(backoffMs);
+        backoffMs = 0;
+        return false;
+      }
       if (twin.report !== undefined && twin.effects.running.has(twin.report[0])) return false;
       return differenceOf(key, effectsOf(hosted), effectsOf(twin.effects)) === undefined;
     };
@@ -233,7 +250,7 @@ export function chartWorkload(dice: Dice): Workload {
     if (
       await started.then(
         () => false,
-        (error: Error) => isLateSpawn(error.message),
+        (error: Error) => isRefusedSpawn(error.message),
       )
     )
       twin.isComparable = false;
