@@ -427,6 +427,17 @@ const clusterMutants: readonly Mutant[] = [
     'leader/activities/doubt',
   ),
   mutant(
+    'promise-in-doubt',
+    'A promise that fails after a restart is repeated, as an `activity` is.',
+    ['Steps Match Plain XState'],
+    [
+      'leader/activities/activityRun.ts',
+      'if (this.#isPlainLogic) return limit',
+      'if (false) return limit',
+    ],
+    'leader/activities/doubt',
+  ),
+  mutant(
     'cancelled-child-runs-on',
     'A cancelled child runs on although its chart does not name `@cancelled`.',
     ['Stopped Children Are Told'],

@@ -192,6 +192,22 @@ it.each([
   expect(await jobs.admin('describe')).toMatchObject(end);
 });
 
+it('a promise that fails after a restart tells onError', slow, async () => {
+  let callCount = 0;
+  const src = fromPromise(() =>
+    ++callCount === 1 ? new Promise(() => {}) : Promise.reject(failure('EPIPE')),
+  );
+  const states = { working: { invoke: { src, onError: 'failed' } }, failed: {} };
+  const code = replicate(
+    { m: createMachine({ initial: 'working', states }) },
+    { effects: 'leader' },
+  );
+  const jobs = await new Jobs().serve(code);
+  await jobs.start('k');
+  await jobs.deployment.deploy(code);
+  expect([callCount, await jobs.admin('describe')]).toMatchObject([2, { value: 'failed' }]);
+});
+
 it('a parent waits for the repair of a child that is in doubt', slow, async () => {
   onTestFinished(overrideLimits({ attemptsInDoubtMax: 1 }));
   const jobs = new Jobs();
