@@ -32,6 +32,12 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
       "const onNoResponse = () => this.#sendEvent({ type: 'refused' });",
     ),
   },
+  'accepted-move-aborted': {
+    bug: 'An upgraded source aborts a move that an older destination has already accepted.',
+    breaks: [oneOwnerLaw],
+    unitTest: 'properties/evidence/counterexamples/savedRuns.all.test.ts',
+    text: replaceIn(moverFile, ' && !this.#mayBeDecided', ''),
+  },
   'served-while-given': {
     bug: 'A source serves shards that are migrating.',
     breaks: [oneOwnerLaw],
@@ -146,8 +152,8 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
     unitTest: exhaustiveTest,
     text: replaceIn(
       moverFile,
-      'this.#options = options; this.reconcile();',
-      'this.#options = options;',
+      'options.table().nextMove; this.reconcile();',
+      'options.table().nextMove;',
     ),
   },
   'no-second-try': {

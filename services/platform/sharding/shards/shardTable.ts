@@ -144,6 +144,11 @@ export class ShardTable {
     return this.#openMoves[0]?.move ?? this.#nextMove;
   }
 
+  /** A lower bound for the id of the next move. */
+  get nextMove(): number {
+    return this.#nextMove;
+  }
+
   get plan(): ShardConfiguration {
     return this.#plan;
   }

@@ -171,7 +171,7 @@ export interface LevelPrerequisite extends MovePrerequisite<Stored<SystemCommand
 
 /**
  * Returns an empty command that a group rejects while its log is at the floor, unless this log is
- * at the floor too. A source sends it once its shards are frozen, when their data is final.
+ * at the floor too. A source sends it before the first chunk that it exports above the floor.
  */
 export function prerequisiteOf(store: InstanceStore): LevelPrerequisite | undefined {
   if (!supports(store.semanticsLevel, 'safeCalls')) return undefined;

@@ -23,11 +23,15 @@ interface Move extends Shards {
   readonly to: string;
   readonly lockedMs: number;
   readonly startMs: number;
-  readonly prerequisite: 'met' | 'unmet' | undefined;
+  /** When the move gets a prerequisite, as by an upgrade of the source. */
+  readonly neededMs: number;
+  /** When the destination begins to meet that prerequisite. */
+  readonly metMs: number;
   readonly chunkCount: number;
   attempt: number;
   chunks: number[];
   isTaken?: boolean;
+  wasUnmet?: boolean;
 }
 
 type Callback = (result?: any) => void;
@@ -134,7 +138,11 @@ function lead(source: Source) {
   };
   const execute = (to: string, command: any) =>
     callbackPromise((resolve, reject) => {
-      const verdict = fails() ? 'lost' : (command.prerequisite ?? receive(source, to, command));
+      const verdict = fails()
+        ? 'lost'
+        : command.of
+          ? testPrerequisite(source, command.of)
+          : receive(source, to, command);
       const isError = verdict === 'lost' || verdict === 'unmet' || fails();
       later(() => (isError ? reject(verdict) : resolve({ verdict })));
     });
@@ -149,7 +157,7 @@ function lead(source: Source) {
       sendPlan: (_: string, done: Callback) => later(() => done(fails() ? undefined : {})),
     },
     status: () => ({ owned: rangesOf(source.owned), open, plan }),
-    table: () => ({ open, plan, floor: 0 }),
+    table: () => ({ open, plan, floor: 0, nextMove: source.moveCount + 1 }),
     mayBegin: () => source.obstacle !== 'untold',
     isLocked: (move: Move) => clock.monotonicMs() < move.startMs + move.lockedMs,
     onDecided: (move: Move, isTaken: boolean, bytes: number) =>
@@ -172,13 +180,17 @@ function callbackPromise(then: (resolve: Callback, reject: Callback) => void): o
   return { then };
 }
 
-function machineOf({ dice, skewMs }: Source): object {
+function machineOf({ dice, clock, skewMs }: Source): object {
   return {
     bytesOf,
     fit: dice.pick([undefined, ({ first }: Shards) => first + dice.between(-1, 1)]),
-    prerequisiteOf: ({ prerequisite }: Move) =>
-      prerequisite && { command: { prerequisite }, isUnmet: (error: string) => error === 'unmet' },
+    prerequisiteOf: (move: Move) =>
+      clock.monotonicMs() < move.neededMs
+        ? undefined
+        : { command: { of: move }, isUnmet: (error: string) => error === 'unmet' },
     give(move: Move, cursor: number | undefined, _: number, offsetMs: number) {
+      const nowMs = clock.monotonicMs();
+      check(nowMs < move.neededMs || nowMs >= move.metMs, 'a group gets data that it cannot store');
       const isClose =
         Math.abs(skewMs) <= 20 ? offsetMs === 0 : offsetMs >= skewMs && offsetMs <= skewMs + 5;
       check(isClose, 'the clock offset is wrong', offsetMs, skewMs);
@@ -198,7 +210,8 @@ function beginMove(source: Source, command: Shards & { to: string }): void {
     move: ++source.moveCount,
     startMs: clock.monotonicMs(),
     lockedMs: isFaulty ? dice.pick([0, 0, 0, 9, 490, Infinity]) : 0,
-    prerequisite: isFaulty ? dice.pick([undefined, undefined, 'met', 'unmet']) : undefined,
+    neededMs: clock.monotonicMs() + (isFaulty ? dice.pick([0, 8, 16, 30, Infinity]) : Infinity),
+    metMs: clock.monotonicMs() + dice.pick([0, 50, 1_500]),
     chunkCount: dice.between(1, 3),
     attempt: 0,
     chunks: [],
@@ -207,10 +220,18 @@ function beginMove(source: Source, command: Shards & { to: string }): void {
 
 function endMove({ open, owned }: Source, command: { move: number; isTaken: boolean }): void {
   const move = open.find((other) => other.move === command.move)!;
-  const mayAbort = move.lockedMs === Infinity || move.prerequisite === 'unmet';
-  checkSame('the recorded decision', command.isTaken, mayAbort ? false : move.isTaken);
+  const mayAbort = move.lockedMs === Infinity || move.wasUnmet === true;
+  const decision = move.isTaken ?? (mayAbort ? false : undefined);
+  checkSame('the recorded decision', command.isTaken, decision);
   open.splice(open.indexOf(move), 1);
   if (command.isTaken) for (const shard of shardsIn([move])) owned.delete(shard);
+}
+
+/** Returns whether the destination meets the prerequisite of a move. */
+function testPrerequisite({ clock }: Source, move: Move): string {
+  if (clock.monotonicMs() >= move.metMs) return 'met';
+  move.wasUnmet = true;
+  return 'unmet';
 }
 
 /** Returns the destination's verdict on a chunk. */
@@ -221,7 +242,6 @@ function receive({ dice, open, plan, isFaulty }: Source, to: string, command: an
     { ...command, to },
     { from: 'a', to: move.to, life: plan.emptied?.a },
   );
-  check(move.prerequisite !== 'unmet', 'data is sent to a group that cannot store it');
   check(command.attempt >= move.attempt, 'the number of an attempt decreases');
   if (command.attempt > move.attempt) [move.attempt, move.chunks] = [command.attempt, []];
   move.chunks.push(command.bytes[0]);

@@ -10,7 +10,7 @@ import type { Cancel } from '../../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../../actors/time/retry.js';
 import { invariant } from '../../../../../machines/basics/invariant.js';
 import { getActorOwner, setActorOwner } from '../../shardable/actorOwner.js';
-import type { Shardable } from '../../shardable/shardable.js';
+import type { MovePrerequisite, Shardable } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardNeighbours } from '../planning/planExchange.js';
@@ -30,7 +30,7 @@ export interface ShardMoverOptions<C> {
   readonly neighbours: ShardNeighbours<C>;
   readonly destinations: Pick<Destinations, 'clockOffset'>;
   /** Returns the current shard table. Restoring a snapshot replaces the table. */
-  readonly table: () => Pick<ShardTable, 'open' | 'floor' | 'plan'>;
+  readonly table: () => Pick<ShardTable, 'open' | 'floor' | 'nextMove' | 'plan'>;
   /** Whether a transaction has locked any of the shards. Locked shards may still change. */
   readonly isLocked: (shards: Shards) => boolean;
   /** Called when the destination has decided, before the entry that ends the move is committed. */
@@ -58,15 +58,18 @@ const machine = moveMachine.provide({
 export class ShardMover<C> {
   readonly #options: ShardMoverOptions<C>;
   readonly #transfers = new Map<number, Transfer<C>>();
+  /** A move with a lower id may have had a transfer before, for example under an earlier leader. */
+  #nextMove: number;
 
   constructor(options: ShardMoverOptions<C>) {
     this.#options = options;
+    this.#nextMove = options.table().nextMove;
     this.reconcile();
   }
 
   /** Starts and stops transfers. Call after applying a control command or a snapshot. */
   reconcile(): void {
-    const { open: moves, plan } = this.#options.table();
+    const { open: moves, plan, nextMove } = this.#options.table();
     // Moves to a lost group stay open until recovery has determined the shards' owner.
     const activeMoves = moves.filter(({ to }) => !isGroupLost(plan, to));
     const movesById = new Map(activeMoves.map((move) => [move.move, move]));
@@ -77,8 +80,9 @@ export class ShardMover<C> {
     }
     for (const [moveId, move] of movesById) {
       if (!this.#transfers.has(moveId))
-        this.#transfers.set(moveId, new Transfer(this.#options, move));
+        this.#transfers.set(moveId, new Transfer(this.#options, move, moveId < this.#nextMove));
     }
+    this.#nextMove = nextMove;
   }
 
   /** Stops all transfers, when this server steps down. The next leader resumes them. */
@@ -102,10 +106,15 @@ class Transfer<C> {
   #lastChunk: Uint8Array = new Uint8Array(0);
   #cancelTimer: Cancel | undefined;
   #isStopped = false;
+  /** Whether the destination has met the prerequisite in this attempt. */
+  #isPrerequisiteMet = false;
+  /** Whether this leader or an earlier one may have asked the destination to decide. */
+  #mayBeDecided: boolean;
 
-  constructor(options: ShardMoverOptions<C>, move: OpenMove) {
+  constructor(options: ShardMoverOptions<C>, move: OpenMove, isResumed: boolean) {
     this.#options = options;
     this.#move = move;
+    this.#mayBeDecided = isResumed;
     this.#actor = createActor(machine);
     setActorOwner(this.#actor, this);
     this.#actor.start();
@@ -174,23 +183,33 @@ class Transfer<C> {
       this.#clockOffsetMs = offsetMs;
       this.#attemptCount++;
       this.#cursor = undefined;
-      this.#checkPrerequisite();
+      this.#isPrerequisiteMet = false;
+      this.#stageChunk(0);
     });
   }
 
-  /** Aborting is safe, because no leader can have sent data to a group that fails the check. */
-  #checkPrerequisite(): void {
-    const { machine, neighbours } = this.#options;
-    const prerequisite = machine.prerequisiteOf?.(this.#move);
-    if (prerequisite === undefined) return this.#stageChunk(0);
-    neighbours.execute(this.#move.to, prerequisite.command).then(
-      () => this.#defer(() => this.#stageChunk(0)),
-      (error) => this.#sendEvent({ type: prerequisite.isUnmet(error) ? 'refused' : 'lost' }),
+  /**
+   * Aborts the move if the destination does not meet the prerequisite. If the destination may have
+   * accepted the shards before the prerequisite arose, the move waits for it instead.
+   */
+  #checkPrerequisite(prerequisite: MovePrerequisite<C>, chunkIndex: number): void {
+    this.#options.neighbours.execute(this.#move.to, prerequisite.command).then(
+      () => {
+        this.#isPrerequisiteMet = true;
+        this.#defer(() => this.#stageChunk(chunkIndex));
+      },
+      (error) => {
+        const mayAbort = prerequisite.isUnmet(error) && !this.#mayBeDecided;
+        this.#sendEvent({ type: mayAbort ? 'refused' : 'lost' });
+      },
     );
   }
 
   #stageChunk(chunkIndex: number): void {
     const { machine } = this.#options;
+    // An upgrade of this group can add a prerequisite between two chunks.
+    const prerequisite = this.#isPrerequisiteMet ? undefined : machine.prerequisiteOf?.(this.#move);
+    if (prerequisite !== undefined) return this.#checkPrerequisite(prerequisite, chunkIndex);
     invariant(!this.#options.isLocked(this.#move), 'LockedShardsStay');
     const offsetMs = this.#clockOffsetMs;
     const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax, offsetMs);
@@ -209,6 +228,7 @@ class Transfer<C> {
 
   #requestDecision(chunkCount: number): void {
     const { first, last } = this.#move;
+    this.#mayBeDecided = true;
     this.#sendToDestination({
       order: 'decide',
       ...this.#moveIdentity(),
