@@ -38,6 +38,16 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
     unitTest: 'properties/evidence/counterexamples/savedRuns.all.test.ts',
     text: replaceIn(moverFile, ' && !this.#mayBeDecided', ''),
   },
+  'abort-forgotten': {
+    bug: 'A source whose abort of a move has timed out sends the shards after all.',
+    breaks: [oneOwnerLaw],
+    unitTest: 'services/platform/sharding/shards/moves/rebalancer.test.ts',
+    text: replaceIn(
+      moverFile,
+      '() => this.#proposeEnd(isTaken); this.#cancelTimer',
+      '() => this.#startAttempt(); this.#cancelTimer',
+    ),
+  },
   'served-while-given': {
     bug: 'A source serves shards that are migrating.',
     breaks: [oneOwnerLaw],

@@ -48,10 +48,12 @@ it('a group that gets its first charts with a shard adapts its own instances', (
 });
 
 it.each([
-  [9, 9, { order: 'decide' }],
-  [10, 9, { order: 'end', isTaken: false }],
-  [10, 10, { order: 'decide' }],
-])('a move of packed ids from rules %i to %i goes on with %j', async (from, to, expected) => {
+  ['new', 9, 9, [{ order: 'decide' }]],
+  ['new', 10, 9, [{ order: 'end', isTaken: false }]],
+  ['new', 10, 10, [{ order: 'decide' }]],
+  ['resumed', 10, 9, []],
+  ['resumed', 10, 10, [{ order: 'decide' }]],
+])('a %s move from rules %i to %i goes on with %j', async (kind, from, to, expected) => {
   const [source, target] = [from, to].map((own) => {
     const log = new InstancesLog(createMachine({}));
     log.instances[attachSearch]().store.semanticsLevel = own;
@@ -61,6 +63,8 @@ it.each([
   source!.instances[attachSearch]().store.receipts.add(receipt);
   const [clock, orders] = [new ManualClock(), [] as object[]];
   const record = (order: object) => orders.push(order);
+  const during = { open: [{ move: 1, to: 'b', first: 0, last: 255 }], nextMove: 2, plan: {} };
+  let table = kind === 'resumed' ? during : { open: [], nextMove: 0, plan: {} };
   const mover = new ShardMover({
     leaderContext: { term: 1, clock, propose: record },
     machine: source!.instances,
@@ -70,15 +74,17 @@ it.each([
         'order' in command ? new Promise(() => record(command)) : target!.apply(command),
     },
     destinations: { clockOffset: (_: string, done: (ms: number) => void) => done(0) },
-    table: () => ({ open: [{ move: 1, to: 'b', first: 0, last: 255 }], plan: { groups: {} } }),
+    table: () => table,
     isLocked: () => false,
     onDecided: () => {},
   } as never);
+  table = during;
+  mover.reconcile();
   clock.settle();
   await Promise.resolve();
   clock.settle();
   mover.stop();
-  expect(orders).toMatchObject([expected]);
+  expect(orders).toMatchObject(expected);
 });
 
 it('a destination reads the ids as they arrive, with the same result as after a restore', () => {

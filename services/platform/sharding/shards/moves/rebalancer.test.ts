@@ -195,7 +195,7 @@ describe('the mover', () => {
     const clockOffset = vi.fn((_: string, done: (ms?: number) => void) =>
       clock.schedule(1, () => done(0)),
     );
-    const table = { open: [{ ...shard, move: 1, to: 'b' }], floor: 1, plan };
+    const table = { open: [{ ...shard, move: 1, to: 'b' }], floor: 1, nextMove: 2, plan };
     const [give, onDecided] = [vi.fn(() => ({ piece: Uint8Array.of(1) })), vi.fn()];
     const mover = new ShardMover({
       leaderContext: { clock, propose, term: 1 },
@@ -253,10 +253,21 @@ describe('the mover', () => {
     ]);
   });
 
-  it('tries again after a failed probe, and under a higher number after a lost entry', async () => {
+  it('repeats an abort that has timed out, although the lock has ended', async () => {
+    const { isLocked, outcomesAfter, propose, execute } = start();
+    isLocked.mockReturnValue(true);
+    expect(await outcomesAfter(510)).toEqual([false]);
+    propose.mock.lastCall![1](false);
+    isLocked.mockReturnValue(false);
+    expect([await outcomesAfter(110), execute.mock.calls]).toEqual([[false, false], []]);
+  });
+
+  it('tries again after a failed probe, and under a higher number after a lost reply', async () => {
     const { clock, clockOffset, outcomesAfter, propose, execute } = start();
+    execute.mockRejectedValueOnce(new Error('lost'));
     clockOffset.mockImplementationOnce((_, done) => clock.schedule(1, done));
-    expect([await outcomesAfter(100), await outcomesAfter(10)]).toEqual([[], [true]]);
+    expect([await outcomesAfter(100), await outcomesAfter(10)]).toEqual([[], []]);
+    expect(await outcomesAfter(110)).toEqual([true]);
     propose.mock.lastCall![1](false);
     expect(await outcomesAfter(110)).toEqual([true, true]);
     expect(execute.mock.calls[1]![1].attempt).toBeGreaterThan(execute.mock.calls[0]![1].attempt);

@@ -129,11 +129,17 @@ function lead(source: Source) {
   };
   const propose = (command: any, done: Callback) => {
     if (command.order === 'begin') checkLimits(command);
-    later(() => {
-      if (term !== source.term || fails()) return done(false);
+    const apply = () => {
       (command.order === 'begin' ? beginMove : endMove)(source, command);
       reconcile();
-      done(true);
+    };
+    later(() => {
+      if (term !== source.term) return done(false);
+      const hasFailed = fails();
+      if (!hasFailed) apply();
+      // An entry may be applied after its proposal has timed out.
+      else if (command.order === 'end') clock.schedule(150, () => term === source.term && apply());
+      done(!hasFailed);
     });
   };
   const execute = (to: string, command: any) =>
@@ -209,7 +215,7 @@ function beginMove(source: Source, command: Shards & { to: string }): void {
     ...command,
     move: ++source.moveCount,
     startMs: clock.monotonicMs(),
-    lockedMs: isFaulty ? dice.pick([0, 0, 0, 9, 490, Infinity]) : 0,
+    lockedMs: isFaulty ? dice.pick([0, 0, 0, 9, 490, 550, Infinity]) : 0,
     neededMs: clock.monotonicMs() + (isFaulty ? dice.pick([0, 8, 16, 30, Infinity]) : Infinity),
     metMs: clock.monotonicMs() + dice.pick([0, 50, 1_500]),
     chunkCount: dice.between(1, 3),
@@ -219,8 +225,9 @@ function beginMove(source: Source, command: Shards & { to: string }): void {
 }
 
 function endMove({ open, owned }: Source, command: { move: number; isTaken: boolean }): void {
-  const move = open.find((other) => other.move === command.move)!;
-  const mayAbort = move.lockedMs === Infinity || move.wasUnmet === true;
+  const move = open.find((other) => other.move === command.move);
+  if (move === undefined) return;
+  const mayAbort = move.lockedMs > 500 || move.wasUnmet === true;
   const decision = move.isTaken ?? (mayAbort ? false : undefined);
   checkSame('the recorded decision', command.isTaken, decision);
   open.splice(open.indexOf(move), 1);
@@ -237,6 +244,7 @@ function testPrerequisite({ clock }: Source, move: Move): string {
 /** Returns the destination's verdict on a chunk. */
 function receive({ dice, open, plan, isFaulty }: Source, to: string, command: any): string {
   const move = open.find((other) => other.move === command.move)!;
+  check(move !== undefined, 'a chunk of a move that has ended is sent', command);
   checkFields(
     'the route of a chunk',
     { ...command, to },

@@ -239,11 +239,14 @@ class Transfer<C> {
     });
   }
 
+  /** Repeats the entry until it is applied. One that has timed out may still take effect. */
   #proposeEnd(isTaken: boolean): void {
     const { move } = this.#move;
     const { leaderContext, codec } = this.#options;
     leaderContext.propose(codec.order({ order: 'end', move, isTaken }), (isApplied) => {
-      if (!isApplied) this.#sendEvent({ type: 'lost' });
+      if (isApplied || this.#isStopped) return;
+      const retry = () => this.#proposeEnd(isTaken);
+      this.#cancelTimer = scheduleRetry(leaderContext.clock, 'proposal', retry);
     });
   }
 
