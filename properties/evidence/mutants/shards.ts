@@ -35,7 +35,7 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
   'accepted-move-aborted': {
     bug: 'An upgraded source aborts a move that an older destination has already accepted.',
     breaks: [oneOwnerLaw],
-    unitTest: 'properties/evidence/counterexamples/savedRuns.all.test.ts',
+    unitTest: 'services/replicated/log/sharding/shardTransfer.test.ts',
     text: replaceIn(moverFile, ' && !this.#mayBeDecided', ''),
   },
   'abort-forgotten': {
