@@ -11,7 +11,11 @@ const script = `local x = 0 for i = 1, 10000 do x = (x + i) % 7 end
   return redis.call('INCR', KEYS[1])`;
 const keys = range(999).map((n) => `k${n}`);
 
-export async function run(print: Print, seconds = 30): Promise<boolean> {
+export function run(print: Print, seconds = 30): Promise<boolean> {
+  return measureOverload(withTarget, print, seconds);
+}
+
+async function withTarget(use: (target: Target) => Promise<boolean>): Promise<boolean> {
   const cluster = await RaftchartCluster.create(makeBenchFolder());
   await cluster.enableHttp();
   return withCluster(cluster, async () => {
@@ -19,6 +23,7 @@ export async function run(print: Print, seconds = 30): Promise<boolean> {
     const operator = ioredisClient(await cluster.leaderPort());
     const target: Target = {
       cluster,
+      closedLoopWidth: 2_048,
       call: (n) =>
         clients[n % clients.length]!.eval(script, 1, keys[n % keys.length]!).then(
           () => 'done',
@@ -30,7 +35,7 @@ export async function run(print: Print, seconds = 30): Promise<boolean> {
     };
     try {
       await untilSuccess([], () => operator.eval(script, 1, 'probe'));
-      return await measureOverload(target, print, seconds);
+      return await use(target);
     } finally {
       for (const client of [...clients, operator]) client.disconnect();
     }
