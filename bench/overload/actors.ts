@@ -12,14 +12,7 @@ import type { Print } from '../table.js';
 import { attempts, machines } from './machines.js';
 import { measureOverload, type Target } from './openLoop.js';
 
-/** Each cluster starts one job. */
-let jobCount = 0;
-
-export function run(print: Print, seconds = 30): Promise<boolean> {
-  return measureOverload(withTarget, print, seconds);
-}
-
-async function withTarget(use: (target: Target) => Promise<boolean>): Promise<boolean> {
+export async function run(print: Print, seconds = 30): Promise<boolean> {
   const cluster = await RaftchartCluster.create(makeBenchFolder());
   cluster.extraArgs = [`--machines=${fileURLToPath(new URL('machines.js', import.meta.url))}`];
   await cluster.enableHttp();
@@ -29,7 +22,6 @@ async function withTarget(use: (target: Target) => Promise<boolean>): Promise<bo
     const worker = startWorker(machines, clients[0]!, { drainMs: 0 });
     const target: Target = {
       cluster,
-      closedLoopWidth: 512,
       call: (n) =>
         clients[n % 4]!.actor('counter', `c${n % 999}`)
           .execute({ type: 'add' }, { timeoutMs: 5_000 })
@@ -45,14 +37,13 @@ async function withTarget(use: (target: Target) => Promise<boolean>): Promise<bo
         await actorAdmin(operator).pause({ machine: 'counter', key: 'idle' });
         await actorAdmin(operator).resume({ machine: 'counter', key: 'idle' });
       },
-      countLostWork: () => Math.abs(attempts.count - jobCount),
+      countLostWork: () => Math.abs(attempts.count - 1),
     };
     try {
       await untilSuccess([], () => operator.actor('counter', 'idle').start());
       await worker.ready;
       await operator.actor('job', 'endless').start();
-      jobCount++;
-      return await use(target);
+      return await measureOverload(target, print, seconds);
     } finally {
       await worker.stop();
       await Promise.all([...clients, operator].map((client) => client.stop()));

@@ -1,9 +1,9 @@
 /**
- * The open-loop benchmark: calls arrive whether or not earlier ones have ended.
+ * The open-loop benchmark: calls arrive at a fixed rate, whether or not earlier ones have ended.
  *
- * Capacity is the rate of a second, equal cluster, the *reference*, which a closed loop keeps busy
- * at the same time. So a change of the machine's speed, and the load generator's own work, affect
- * both rates alike. Every run is judged by its worse half.
+ * Capacity is the best rate that the servers ever reach: in closed loops before and after each run,
+ * or in one half of a run. A load is repeated if it proves to be less than its multiple of that.
+ * Every run is judged by its worse half, against the final capacity.
  * Each call is costly for the servers, so that they are the bottleneck.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,8 +14,6 @@ import { formatNumber, type Print, tableLines } from '../table.js';
 
 export interface Target {
   readonly cluster: RaftchartCluster;
-  /** The number of concurrent calls that keeps the servers busy without a pause. */
-  readonly closedLoopWidth: number;
   call(n: number): Promise<OutcomeType>;
   /** Returns how many calls have taken effect. */
   countApplied(): Promise<number>;
@@ -25,17 +23,16 @@ export interface Target {
   countLostWork?(): number;
 }
 
-/** Starts a cluster with its clients, and stops them when `use` has ended. */
-type WithTarget = (use: (target: Target) => Promise<boolean>) => Promise<boolean>;
-
 const loadFactors = [2, 5];
-/** The load is this much higher, because it follows the reference's rate with a delay. */
+/** The load is this much higher, so that a slightly better capacity needs no further run. */
 const loadMargin = 1.1;
+const runsMax = 5;
 /** The share of the capacity that each half of a run must reach. */
 const shareMin = 0.8;
 /** A generator that is busier than this may be the bottleneck. */
 const utilizationMax = 0.9;
-const warmUpMs = 10_000;
+const closedLoopWidths = [32, 128, 512];
+const closedLoopMs = 3_000;
 const header = [
   'load',
   'done/s',
@@ -50,78 +47,74 @@ const header = [
   'generator %',
 ];
 
+type Call = () => Promise<OutcomeType>;
 type Run = Awaited<ReturnType<typeof runOpenLoop>>;
 
-/** Makes the calls to one cluster, and counts their outcomes. */
-class Caller {
-  readonly target: Target;
-  readonly totals = { done: 0, notDone: 0, unknown: 0 };
-  closedLoopFailures = 0;
-  #callCount = 0;
-
-  constructor(target: Target) {
-    this.target = target;
-  }
-
-  async call(): Promise<OutcomeType> {
-    const outcome = await this.target.call(this.#callCount++);
-    this.totals[outcome]++;
-    return outcome;
-  }
-
-  /** Runs a closed loop, until the returned function is called. */
-  saturate(): () => Promise<unknown> {
-    const [stop, width] = [new AbortController(), this.target.closedLoopWidth];
-    const loops = range(width).map(async (n) => {
-      // The loop widens gradually, because servers that have just started are slow.
-      await sleep((n / width) * (warmUpMs / 2));
-      while (!stop.signal.aborted) if ((await this.call()) !== 'done') this.closedLoopFailures++;
-    });
-    return () => {
-      stop.abort();
-      return Promise.all(loops);
-    };
-  }
-}
-
-export function measureOverload(withTarget: WithTarget, print: Print, seconds: number) {
-  return withTarget((target) =>
-    withTarget((reference) => compare(new Caller(target), new Caller(reference), print, seconds)),
-  );
-}
-
-async function compare(
-  caller: Caller,
-  reference: Caller,
+export async function measureOverload(
+  target: Target,
   print: Print,
   seconds: number,
 ): Promise<boolean> {
+  const totals = { done: 0, notDone: 0, unknown: 0 };
+  let callCount = 0;
+  const call: Call = async () => {
+    const outcome = await target.call(callCount++);
+    totals[outcome]++;
+    return outcome;
+  };
+  let capacity = await closedLoopRate(call);
+  let slowestRate = capacity;
+  let isMet = totals.done === callCount;
+  if (!isMet) print(`${callCount - totals.done} calls of the closed loops failed.`);
   const runs: Run[] = [];
-  for (const factor of loadFactors)
-    runs.push(await runOpenLoop(caller, reference, factor, seconds));
+  const missingFactor = (): number | undefined =>
+    loadFactors.find(
+      (factor) =>
+        !runs.some((run) => run.factor === factor && run.offeredRate >= factor * capacity),
+    );
+  for (
+    let factor = missingFactor();
+    factor !== undefined && runs.length < runsMax;
+    factor = missingFactor()
+  ) {
+    const run = await runOpenLoop(target, call, { factor, capacity, seconds });
+    runs.push(run);
+    const rateAfter = await closedLoopRate(call);
+    capacity = Math.max(capacity, run.bestRate, rateAfter);
+    slowestRate = Math.min(slowestRate, rateAfter);
+  }
+  print(`Capacity: ${formatNumber(capacity)} calls/s.`);
+  if (slowestRate < shareMin * capacity) {
+    const percent = formatNumber((100 * slowestRate) / capacity);
+    print(
+      `A closed loop reached only ${percent} % of that, so the machine's speed may have changed.`,
+    );
+  }
   const rows = runs.map((run) => [
-    `${run.load.toFixed(1)}x`,
-    ...[run.worse.rate, 100 * run.worse.share, run.notDone, run.unknownPercent].map(formatNumber),
+    `${(run.offeredRate / capacity).toFixed(1)}x`,
+    ...[run.worstRate, (100 * run.worstRate) / capacity, run.notDone, run.unknownPercent].map(
+      formatNumber,
+    ),
     ...run.incidents.map(String),
     ...[run.operatorMs, run.drainMs, 100 * run.utilization].map(formatNumber),
   ]);
   for (const line of tableLines(header, rows)) print(line);
-  const problems = runs.flatMap((run, index) =>
-    missedTargets(run).map((miss) => `Run ${index + 1} missed a target: ${miss}.`),
+  const isValid =
+    missingFactor() === undefined && runs.every((run) => run.utilization < utilizationMax);
+  if (!isValid) print('Invalid: the capacity kept rising, or the generator was the bottleneck.');
+  const misses = runs.flatMap((run, index) =>
+    missedTargets(run, capacity).map((miss) => `Run ${index + 1} missed a target: ${miss}.`),
   );
-  if (runs.some((run) => run.load < run.factor || run.utilization >= utilizationMax))
-    problems.push('Invalid: the generator was the bottleneck.');
-  const failureCount = caller.closedLoopFailures + reference.closedLoopFailures;
-  if (failureCount > 0) problems.push(`${failureCount} calls of the closed loops failed.`);
-  for (const problem of problems) print(problem);
-  const [applied, { done, unknown }] = [await caller.target.countApplied(), caller.totals];
-  print(`${applied} calls took effect; ${done} were done and ${unknown} unknown.`);
-  return problems.length === 0 && done <= applied && applied <= done + unknown;
+  for (const miss of misses) print(miss);
+  isMet &&= isValid && misses.length === 0;
+  const applied = await target.countApplied();
+  print(`${applied} calls took effect; ${totals.done} were done and ${totals.unknown} unknown.`);
+  return isMet && totals.done <= applied && applied <= totals.done + totals.unknown;
 }
 
-function missedTargets(run: Run): string[] {
+function missedTargets(run: Run, capacity: number): string[] {
   const targets: [isMet: boolean, description: string][] = [
-    [run.worse.share >= shareMin, `at least ${100 * shareMin} % of the capacity`],
+    [run.worstRate >= shareMin * capacity, `at least ${100 * shareMin} % of the capacity`],
     [run.unknownPercent < 1, 'less than 1 % of unknown outcomes'],
     [run.incidents.every((count) => count === 0), 'no election, unready server or lost work'],
     [run.operatorMs < Infinity, 'no failed request of the operator'],
@@ -129,51 +122,73 @@ function missedTargets(run: Run): string[] {
   return targets.filter(([isMet]) => !isMet).map(([, description]) => description);
 }
 
-async function runOpenLoop(caller: Caller, reference: Caller, factor: number, seconds: number) {
-  const { target } = caller;
-  const [stopReference, stopWarmUp] = [reference.saturate(), caller.saturate()];
-  await sleep(warmUpMs);
-  const { term } = await target.cluster.leader();
-  const warmUp = stopWarmUp();
-  const calls: Promise<OutcomeType>[] = [];
-  const doneAtStart = reference.totals.done;
-  const offerHalf = async () => {
-    const [done, capacity] = [caller.totals.done, reference.totals.done];
+/** Returns the best rate of successes, per second. */
+async function closedLoopRate(call: Call): Promise<number> {
+  let rate = 0;
+  for (const width of closedLoopWidths) {
     const startMs = performance.now();
-    while (performance.now() < startMs + 500 * seconds) {
-      await sleep(5);
-      const dueCount = loadMargin * factor * (reference.totals.done - doneAtStart) - calls.length;
-      // The reference answers in bursts, which the load must not repeat.
-      for (let count = dueCount / 50; count > 0; count--) calls.push(caller.call());
-    }
-    const doneCount = caller.totals.done - done;
+    let doneCount = 0;
+    const loop = async (): Promise<void> => {
+      while (performance.now() < startMs + closedLoopMs) if ((await call()) === 'done') doneCount++;
+    };
+    await Promise.all(range(width).map(loop));
+    rate = Math.max(rate, (1_000 * doneCount) / (performance.now() - startMs));
+  }
+  return rate;
+}
+
+async function runOpenLoop(
+  target: Target,
+  call: Call,
+  { factor, capacity, seconds }: Readonly<Record<'factor' | 'capacity' | 'seconds', number>>,
+) {
+  const { term } = await target.cluster.leader();
+  const counts = { done: 0, notDone: 0, unknown: 0 };
+  const countedCall = async (): Promise<void> => {
+    counts[await call()]++;
+  };
+  const offerHalf = async () => {
+    const [{ done }, startMs] = [counts, performance.now()];
+    const calls = await offer(countedCall, loadMargin * factor * capacity, seconds / 2);
+    const elapsedSeconds = (performance.now() - startMs) / 1_000;
     return {
-      rate: (1_000 * doneCount) / (performance.now() - startMs),
-      share: doneCount / (reference.totals.done - capacity),
+      calls,
+      offeredRate: calls.length / elapsedSeconds,
+      rate: (counts.done - done) / elapsedSeconds,
     };
   };
   const idleLoop = performance.eventLoopUtilization();
   const observing = observe(target, seconds);
   const [first, second] = [await offerHalf(), await offerHalf()];
   const { utilization } = performance.eventLoopUtilization(idleLoop);
-  const load = calls.length / (reference.totals.done - doneAtStart);
   const endMs = performance.now();
-  const [outcomes] = await Promise.all([Promise.all(calls), stopReference(), warmUp]);
+  const { length } = await Promise.all([...first.calls, ...second.calls]);
   const drainMs = performance.now() - endMs;
-  const countOf = (type: OutcomeType) => outcomes.filter((outcome) => outcome === type).length;
   const { unreadyCount, operatorMs } = await observing;
   const elections = (await target.cluster.leader()).term - term;
   return {
     factor,
-    load,
-    worse: first.share < second.share ? first : second,
-    notDone: countOf('notDone'),
-    unknownPercent: (100 * countOf('unknown')) / outcomes.length,
+    offeredRate: Math.min(first.offeredRate, second.offeredRate),
+    bestRate: Math.max(first.rate, second.rate),
+    worstRate: Math.min(first.rate, second.rate),
+    notDone: counts.notDone,
+    unknownPercent: (100 * counts.unknown) / length,
     incidents: [elections, unreadyCount, target.countLostWork?.() ?? 0],
     operatorMs,
     drainMs,
     utilization,
   };
+}
+
+/** Resolves with the calls when the last one has been made. */
+async function offer(call: () => Promise<void>, rate: number, seconds: number) {
+  const [calls, startMs]: [Promise<void>[], number] = [[], performance.now()];
+  while (calls.length < rate * seconds) {
+    await sleep(5);
+    const dueCount = rate * Math.min(seconds, (performance.now() - startMs) / 1_000);
+    while (calls.length < dueCount) calls.push(call());
+  }
+  return calls;
 }
 
 /** Returns the failed readiness probes, and the operator's longest wait (infinite on failure). */

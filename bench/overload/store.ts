@@ -11,11 +11,7 @@ const script = `local x = 0 for i = 1, 10000 do x = (x + i) % 7 end
   return redis.call('INCR', KEYS[1])`;
 const keys = range(999).map((n) => `k${n}`);
 
-export function run(print: Print, seconds = 30): Promise<boolean> {
-  return measureOverload(withTarget, print, seconds);
-}
-
-async function withTarget(use: (target: Target) => Promise<boolean>): Promise<boolean> {
+export async function run(print: Print, seconds = 30): Promise<boolean> {
   const cluster = await RaftchartCluster.create(makeBenchFolder());
   await cluster.enableHttp();
   return withCluster(cluster, async () => {
@@ -23,7 +19,6 @@ async function withTarget(use: (target: Target) => Promise<boolean>): Promise<bo
     const operator = ioredisClient(await cluster.leaderPort());
     const target: Target = {
       cluster,
-      closedLoopWidth: 2_048,
       call: (n) =>
         clients[n % clients.length]!.eval(script, 1, keys[n % keys.length]!).then(
           () => 'done',
@@ -35,7 +30,7 @@ async function withTarget(use: (target: Target) => Promise<boolean>): Promise<bo
     };
     try {
       await untilSuccess([], () => operator.eval(script, 1, 'probe'));
-      return await use(target);
+      return await measureOverload(target, print, seconds);
     } finally {
       for (const client of [...clients, operator]) client.disconnect();
     }
