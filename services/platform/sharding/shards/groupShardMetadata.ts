@@ -159,7 +159,7 @@ export class GroupShards {
 
   get table(): Pick<
     ShardTable,
-    'redirectFor' | 'open' | 'owned' | 'floor' | 'plan' | 'isExcluded'
+    'redirectFor' | 'open' | 'owned' | 'floor' | 'nextMove' | 'plan' | 'isExcluded'
   > {
     return this.#table;
   }
