@@ -73,7 +73,7 @@ export interface Shardable<C, R, Q = never, A = never>
    * when it has finished.
    */
   bytesOf?(shards: Shards): number;
-  /** @internal Tests whether a destination can store these shards, which it gets only then. */
+  /** @internal Returns a test that a destination must pass before it receives these shards. */
   prerequisiteOf?(shards: Shards): MovePrerequisite<C> | undefined;
   /**
    * Returns the shard at which to end the range so that it holds about `bytesMax` bytes. This lets
