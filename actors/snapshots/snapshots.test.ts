@@ -5,6 +5,7 @@ import { type Entry, proposal } from '../../machines/state/entry.js';
 import { Log, type LogBase, logStart } from '../../machines/state/log.js';
 import { entriesAfter, members, threeServers } from '../../testSupport/charts/script.js';
 import { startSnapshots } from '../../testSupport/snapshots/snapshotsHarness.js';
+import { tickLimits } from '../basics/tickLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 
 const command = (length: number) => new Uint8Array(length).fill(7);
@@ -231,6 +232,23 @@ describe('a follower that has received a snapshot', () => {
     expect([1, 1, 1, 0].map(admit)).toEqual([true, true, false, true]);
     clock.settle();
     expect(admit(5)).toBe(true);
+  });
+
+  it('restores it in short ticks even if it has no state yet, since it may already vote', () => {
+    const { clock, stateMachine, snapshots, put } = startSnapshots();
+    const stateBytes = 3 * tickLimits.restoredBytesPerTurnMax;
+    let [restoredBytes, tickBytesMax] = [0, 0];
+    const push = (chunk: Uint8Array) => void (restoredBytes += chunk.length);
+    Object.assign(stateMachine, { beginRestore: () => ({ push, finish: () => {} }) });
+    put(baseAt(7), Array<number>(stateBytes).fill(7));
+    snapshots.restore(baseAt(7));
+    while (snapshots.isRestoring) {
+      const before = restoredBytes;
+      clock.turn();
+      tickBytesMax = Math.max(tickBytesMax, restoredBytes - before);
+    }
+    expect(restoredBytes).toBe(stateBytes);
+    expect(tickBytesMax).toBeLessThan(stateBytes / 2);
   });
 
   it('reports the covered index first, then restores the state', () => {
