@@ -217,6 +217,24 @@ describe('a starting server', () => {
   });
 });
 
+// A new member may already vote, and so may another group in the process of a starting server.
+it.each(['restore', 'restoreAtStartup'] as const)('%s works in short ticks', (method) => {
+  const { clock, stateMachine, snapshots, applier, put } = startSnapshots();
+  const stateBytes = 3 * tickLimits.restoredBytesPerTurnMax;
+  let [restoredBytes, tickBytesMax] = [0, 0];
+  const push = (chunk: Uint8Array) => void (restoredBytes += chunk.length);
+  Object.assign(stateMachine, { beginRestore: () => ({ push, finish: () => {} }) });
+  put(baseAt(7), Array<number>(stateBytes).fill(7));
+  snapshots[method](baseAt(7), () => {});
+  for (let tick = 0; tick < 100; tick++) {
+    const before = restoredBytes;
+    clock.turn();
+    tickBytesMax = Math.max(tickBytesMax, restoredBytes - before);
+  }
+  expect([restoredBytes, applier.lastApplied]).toEqual([stateBytes, 7]);
+  expect(tickBytesMax).toBeLessThan(stateBytes / 2);
+});
+
 describe('a follower that has received a snapshot', () => {
   it('takes no entries beyond the budget until it has restored it', () => {
     const { clock, stateMachine, snapshots, put } = startSnapshots();
@@ -232,23 +250,6 @@ describe('a follower that has received a snapshot', () => {
     expect([1, 1, 1, 0].map(admit)).toEqual([true, true, false, true]);
     clock.settle();
     expect(admit(5)).toBe(true);
-  });
-
-  it('restores it in short ticks even if it has no state yet, since it may already vote', () => {
-    const { clock, stateMachine, snapshots, put } = startSnapshots();
-    const stateBytes = 3 * tickLimits.restoredBytesPerTurnMax;
-    let [restoredBytes, tickBytesMax] = [0, 0];
-    const push = (chunk: Uint8Array) => void (restoredBytes += chunk.length);
-    Object.assign(stateMachine, { beginRestore: () => ({ push, finish: () => {} }) });
-    put(baseAt(7), Array<number>(stateBytes).fill(7));
-    snapshots.restore(baseAt(7));
-    while (snapshots.isRestoring) {
-      const before = restoredBytes;
-      clock.turn();
-      tickBytesMax = Math.max(tickBytesMax, restoredBytes - before);
-    }
-    expect(restoredBytes).toBe(stateBytes);
-    expect(tickBytesMax).toBeLessThan(stateBytes / 2);
   });
 
   it('reports the covered index first, then restores the state', () => {

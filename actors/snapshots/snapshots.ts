@@ -51,7 +51,7 @@ import type { Settings } from '../../machines/state/settings.js';
 import type { AppliedSize, Applier } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { LogBudget } from '../applying/stateMachine.js';
-import { type TickLimits, tickLimits } from '../basics/tickLimits.js';
+import type { TickLimits } from '../basics/tickLimits.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
 import { asError, RaftError } from '../raftError.js';
 import { isOutOfSpace } from '../store/disk.js';
@@ -93,8 +93,6 @@ const stepsPerSnapshotByte = 4;
 /** At this pace, a snapshot ends within a quarter of the log that makes the next one due. */
 const snapshotBytesPerLogByte = 4;
 const unlimited: LogBudget = { entries: Infinity, bytes: Infinity };
-/** A starting server answers no messages yet, so it can restore with fewer and longer ticks. */
-const startupChunkBytes = 1_024 * 1_024;
 
 export class Snapshots {
   readonly purge: LogPurge;
@@ -390,7 +388,7 @@ export class Snapshots {
     base: LogBase,
     done: (error: Error | undefined, snapshot?: Snapshot) => void,
   ): void {
-    this.#loadSnapshot(base, startupChunkBytes, (error, restored) => {
+    this.#loadSnapshot(base, (error, restored) => {
       if (error !== undefined) return done(error);
       const { head, bytes } = restored!;
       this.#snapshotBytes = bytes;
@@ -411,8 +409,7 @@ export class Snapshots {
 
   #restoreNewest(base: LogBase): void {
     const { onFailed, applier, emit } = this.#options;
-    const chunkBytes = tickLimits.restoredBytesPerTurnMax;
-    this.#loadSnapshot(base, chunkBytes, (error, restored, isRetryable) => {
+    this.#loadSnapshot(base, (error, restored, isRetryable) => {
       if (this.#isStopped) return;
       if (isRetryable === true) return this.#retryRestore(error!);
       const newestBase = this.#restoreTarget!;
@@ -438,13 +435,13 @@ export class Snapshots {
     emit({ type: 'snapshotFailed', during: 'receiving', error });
   }
 
-  #loadSnapshot(base: LogBase, chunkBytes: number, done: RestoreCallback): void {
+  #loadSnapshot(base: LogBase, done: RestoreCallback): void {
     const { store, stateMachine, clock, turnLimits } = this.#options;
     const options = {
       store,
       stateMachine,
       base,
-      chunkBytes: turnLimits?.restoredBytesPerTurnMax ?? chunkBytes,
+      chunkBytes: turnLimits?.restoredBytesPerTurnMax,
       defer: (run: () => void) => clock.defer(run),
       isCancelled: () => this.#isStopped,
     };

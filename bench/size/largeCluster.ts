@@ -152,7 +152,8 @@ async function measureJoin({ servers, load }: JoinTrial, fault: InstallFault, pr
   print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
   print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
   printWrites(print, baseline, statsUnderTest);
-  return printPauses(print, { leader, follower }, statsUnderTest);
+  // A fault pauses the joining server on purpose.
+  return printPauses(print, fault === 'none' ? servers : { leader, follower }, statsUnderTest);
 }
 
 /** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
