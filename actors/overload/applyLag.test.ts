@@ -16,7 +16,7 @@ it.each([
 });
 
 it.each([
-  [4, 200],
+  [4, 1_000],
   [5, 2],
 ])('a follower with a snapshot at 5 that has applied %i reports %i ms', (lastApplied, lagMs) => {
   const { context } = new ServerHarness({

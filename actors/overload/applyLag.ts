@@ -18,6 +18,8 @@ import { isQuorum } from '../../machines/state/quorum.js';
 
 /** A follower is behind if its committed, unapplied entries span this much log time, in ms. */
 const lagMsMax = 200;
+/** A follower with at least this lag, in ms, is too far behind to be given a group to lead. */
+export const replayLagMs = 1_000;
 /** A follower that has been silent for this long, in ms, does not count as keeping up. */
 const reportAgeMsMax = 1_000;
 const throttledShare = 1 / 4;
@@ -36,7 +38,7 @@ export function measureApplyLagMs(
   lastApplied: number,
 ): number {
   // While a snapshot is restored, the log lacks the next entry to apply.
-  if (lastApplied < log.base.index) return lagMsMax;
+  if (lastApplied < log.base.index) return replayLagMs;
   const [first, last] = [log.entryAt(lastApplied + 1), log.entryAt(commitIndex)];
   return first && last ? Math.max(0, Math.floor(last.stampMs - first.stampMs)) : 0;
 }

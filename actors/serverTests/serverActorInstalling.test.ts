@@ -344,8 +344,8 @@ describe('the effects of a received snapshot', () => {
     s1.receives(chunk(snapshotOf(base, [7]), 0, 1_000));
     s1.receives(appendEntries({ term: 3, prevIndex: 50, prevTerm: 2 }));
     expect(s1.sentOf('AppendEntriesResponse')[0]).toMatchObject({
-      applyLagMs: 200,
-      conflictTerm: 200,
+      applyLagMs: 1_000,
+      conflictTerm: 1_000,
     });
   });
 

@@ -2,8 +2,13 @@ import { describe, expect, it, vi } from 'vitest';
 import type { RaftEvent } from '../../../../actors/observing/raftEvents.js';
 import { Subject } from '../../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../../actors/observing/status.js';
+import { measureApplyLagMs } from '../../../../actors/overload/applyLag.js';
+import { logBase } from '../../../../testSupport/charts/script.js';
+import { ServerHarness } from '../../../../testSupport/charts/serverHarness.js';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
+
+const base = logBase(5, 1);
 
 /** Three processes. By default, each has a server of every group. */
 function cluster(leaders: string[], versionsOfS2?: object, membersByGroup: string[][] = []) {
@@ -84,9 +89,15 @@ describe('leaders of several groups', () => {
     expect(runBalancers().toSorted()).toEqual(['s1', secondLeader, 's3']);
   });
 
-  it('wait for a server that has the whole log, but is still replaying it', () => {
+  it.each([
+    ['replaying it', 1_000],
+    [
+      'restoring a snapshot',
+      measureApplyLagMs(new ServerHarness({ base, entries: [] }).context, 0),
+    ],
+  ])('wait for a server that has the whole log, but is still %s', (_, lagMs) => {
     const { runBalancers, elect, applyLagsMs } = cluster(['s1', 's1']);
-    applyLagsMs.set('s2', 1_000);
+    applyLagsMs.set('s2', lagMs);
     elect('leaderSilent');
     expect(runBalancers()).toEqual(['s1', 's1']);
     applyLagsMs.clear();

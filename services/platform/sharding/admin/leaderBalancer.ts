@@ -10,6 +10,7 @@ import { rankSuccessors } from '../../../../actors/membership/successors.js';
 import type { RaftEvent } from '../../../../actors/observing/raftEvents.js';
 import type { Observable } from '../../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../../actors/observing/status.js';
+import { replayLagMs } from '../../../../actors/overload/applyLag.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { VersionsByServer } from '../../../../actors/versionStatus.js';
 import type { ServerId } from '../../../../machines/state/entry.js';
@@ -37,8 +38,6 @@ interface LeaderBalancerOptions {
 const silenceMaxMs = 1_000;
 /** A follower that lags by this many entries is not made leader, as clients would stall. */
 const lagEntriesMax = 1_000;
-/** A transfer waits while its target has this much log time to apply, as after a restart. */
-const applyLagMsMax = 1_000;
 /** How long to wait after an election, in ms, so that failed followers can be recognized. */
 const settleDelayMs = 1_500;
 
@@ -109,7 +108,7 @@ export class LeaderBalancer {
     const group = groups.findLast(
       (it) => it.isLeader && it.status().followers[leastLoaded] !== undefined,
     );
-    if ((group?.applyLagMsOf?.(leastLoaded) ?? 0) < applyLagMsMax) group?.transfer(leastLoaded);
+    if ((group?.applyLagMsOf?.(leastLoaded) ?? 0) < replayLagMs) group?.transfer(leastLoaded);
   }
 
   scheduleBalancing(): void {
