@@ -38,6 +38,16 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
     unitTest: 'services/replicated/log/sharding/shardTransfer.test.ts',
     text: replaceIn(moverFile, ' && !this.#mayBeDecided', ''),
   },
+  'prerequisite-checked-once': {
+    bug: 'A source that is upgraded between two chunks sends data that its destination misreads.',
+    breaks: [oneOwnerLaw],
+    unitTest: 'services/replicated/log/sharding/shardTransfer.test.ts',
+    text: replaceIn(
+      moverFile,
+      'this.#isPrerequisiteMet ? undefined',
+      'this.#isPrerequisiteMet || chunkIndex > 0 ? undefined',
+    ),
+  },
   'abort-forgotten': {
     bug: 'A source whose abort of a move has timed out sends the shards after all.',
     breaks: [oneOwnerLaw],

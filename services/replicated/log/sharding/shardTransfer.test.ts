@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { ManualClock } from '../../../../testSupport/manualClock.js';
@@ -51,6 +52,7 @@ it.each([
   ['new', 9, 9, [{ order: 'decide' }]],
   ['new', 10, 9, [{ order: 'end', isTaken: false }]],
   ['new', 10, 10, [{ order: 'decide' }]],
+  ['half-sent', 10, 9, [{ order: 'stage' }, { order: 'end', isTaken: false }]],
   ['resumed', 10, 9, []],
   ['resumed', 10, 10, [{ order: 'decide' }]],
 ])('a %s move from rules %i to %i goes on with %j', async (kind, from, to, expected) => {
@@ -60,18 +62,29 @@ it.each([
     return log;
   });
   const receipt = { address: 'm/k', id: 'a', at: 0, index: 1, outcomes: [] };
-  source!.instances[attachSearch]().store.receipts.add(receipt);
+  const { store } = source!.instances[attachSearch]();
+  store.receipts.add(receipt);
+  if (kind === 'half-sent') {
+    // The source is upgraded after the first of several chunks.
+    for (let n = 0; n < 50_000; n++) store.receipts.add({ ...receipt, id: `${n}` });
+    store.semanticsLevel = to;
+  }
   const [clock, orders] = [new ManualClock(), [] as object[]];
   const record = (order: object) => orders.push(order);
+  const receive = (order: { order: unknown }) => {
+    record(order);
+    store.semanticsLevel = from;
+    return order.order === 'stage' ? { verdict: 'staged' } : new Promise(() => {});
+  };
   const during = { open: [{ move: 1, to: 'b', first: 0, last: 255 }], nextMove: 2, plan: {} };
   let table = kind === 'resumed' ? during : { open: [], nextMove: 0, plan: {} };
   const mover = new ShardMover({
     leaderContext: { term: 1, clock, propose: record },
     machine: source!.instances,
-    codec: { order: (order: object) => order },
+    codec: { order: (order: object) => order, readAnswer: (result: object) => result },
     neighbours: {
       execute: async (_: string, command: object) =>
-        'order' in command ? new Promise(() => record(command)) : target!.apply(command),
+        'order' in command ? receive(command) : target!.apply(command),
     },
     destinations: { clockOffset: (_: string, done: (ms: number) => void) => done(0) },
     table: () => table,
@@ -80,9 +93,10 @@ it.each([
   } as never);
   table = during;
   mover.reconcile();
-  clock.settle();
-  await Promise.resolve();
-  clock.settle();
+  for (let round = 0; round < 5; round++) {
+    clock.settle();
+    await setImmediate();
+  }
   mover.stop();
   expect(orders).toMatchObject(expected);
 });
