@@ -18,7 +18,7 @@ import { isQuorum } from '../../machines/state/quorum.js';
 
 /** A follower is behind if its committed, unapplied entries span this much log time, in ms. */
 const lagMsMax = 200;
-/** A follower with at least this lag, in ms, is too far behind to be given a group to lead. */
+/** The lag, in ms, from which the balancer of leaders waits. A restore counts as this lag. */
 export const replayLagMs = 1_000;
 /** A follower that has been silent for this long, in ms, does not count as keeping up. */
 const reportAgeMsMax = 1_000;
