@@ -1,5 +1,5 @@
 # The upgrade from the previous release, all faults, and leaks.
 speed_up_node
 
-step 'an hour of the soak test'
+step 'two hours of the soak test'
 npm run test:soak || fail 'the soak test failed: see data/kill-*/soak/timeline.log'

@@ -11,7 +11,7 @@
  * - shards/ moves slots between groups under kills, and checks counters and transactions instead of
  *   tags.
  * - cases/ kills leaders under an adverse condition, and compares the downtime with etcd's.
- * - soak/ qualifies a release: it mixes faults, upgrades and deploys for an hour, on request only.
+ * - soak/ qualifies a release: it mixes faults, upgrades and deploys for hours, on request only.
  *
  * Guarantees checked: an acknowledged append is present exactly once and in real-time order; an
  * append reported as not done is absent; nothing is acknowledged without a majority; and gaps in

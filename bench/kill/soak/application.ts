@@ -1,6 +1,5 @@
 /** What the soak needs of the store and of the billing application, and what it gives them. */
 import type { ServerIndex } from '../../harness/processCluster.js';
-import type { FaultLock } from './faultLock.js';
 import type { JournalClient, JournalWriter } from './journal.js';
 import type { Batch, Ledger } from './ledger.js';
 import type { Usage } from './resources.js';
@@ -12,8 +11,6 @@ export interface Site {
   readonly cluster: SoakCluster;
   readonly timeline: Timeline;
   readonly ledger: Ledger;
-  /** Both clusters share it. */
-  readonly faultLock: FaultLock;
   /** Returns the next seeded integer below `count`. Only faults draw, so their order repeats. */
   readonly random: (count: number) => number;
   readonly newKey: (prefix: string) => string;
@@ -25,8 +22,6 @@ export interface Fault {
   readonly name: string;
   /** Whether the fault ends processes that must survive while resources are measured. */
   readonly endsSurvivors?: true;
-  /** Whether the other cluster must have no fault meanwhile. */
-  readonly isExclusive?: true;
   /** Resolves with whether the fault was seen to take effect. */
   run(): Promise<boolean>;
 }

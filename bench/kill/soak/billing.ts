@@ -33,7 +33,7 @@ export class Billing implements Application {
   readonly faults: readonly Fault[] = [
     { name: 'kill worker', endsSurvivors: true, run: () => this.#killWorker() },
     { name: 'freeze worker', run: () => this.#freezeWorker() },
-    { name: 'deploy', endsSurvivors: true, isExclusive: true, run: () => this.#migrate() },
+    { name: 'deploy', endsSurvivors: true, run: () => this.#migrate() },
     { name: 'rollback', endsSurvivors: true, run: () => this.#deployAndRollBack() },
   ];
   readonly #site: Site;

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import type { AppendOutcome } from '../appending/appender.js';
 import { Bank } from './bank.js';
 import { type Payment, verifyStatement } from './customer.js';
-import { FaultLock } from './faultLock.js';
 import { copyOf, Journal, type JournalClient } from './journal.js';
 import { Ledger } from './ledger.js';
 import { Resources } from './resources.js';
@@ -181,18 +180,6 @@ describe('the timeline', () => {
     await supervisor.watch('s1', child);
     expect(found().startsWith('unexpected exit of s1')).toBe(isReported);
   });
-});
-
-it('faults overlap unless one is exclusive', async () => {
-  const lock = new FaultLock();
-  let trace = '';
-  const run = async (name: string): Promise<void> => {
-    trace += `<${name}`;
-    await new Promise(setImmediate);
-    trace += `${name}>`;
-  };
-  await Promise.all(['a', 'b', 'X', 'c'].map((name) => lock.hold(() => run(name), name === 'X')));
-  expect(trace).toBe('<a<ba>b><XX><cc>');
 });
 
 describe('resources', () => {

@@ -48,7 +48,7 @@ export function commonFaults(site: Site, application: Application): readonly Fau
     { name: 'transfer', run: () => transfer(site) },
     { name: 'replace member', run: () => replaceMember(site) },
     { name: 'move', run: () => move(site) },
-    { name: 'overload', isExclusive: true, run: () => overload(site, application) },
+    { name: 'overload', run: () => overload(site, application) },
     { name: 'full memory', run: () => fillMemory(site, application) },
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * The soak test, which qualifies a release. The store and the billing application run side by side,
+ * The soak test, which qualifies a release. The billing application runs first, and then the store,
  * each under a paced load that a ledger checks (ledger.ts), through three phases:
  *
  * 1. The previous release is upgraded to the packed package (faults.ts).
@@ -19,7 +19,6 @@ import type { KillOptions } from '../killOptions.js';
 import { randomStreams } from '../randomStreams.js';
 import { type Application, type Fault, pick, type Site, shuffled } from './application.js';
 import { Billing } from './billing.js';
-import { FaultLock } from './faultLock.js';
 import { commonFaults, upgrade } from './faults.js';
 import { type Installations, installReleases } from './installation.js';
 import { Journal } from './journal.js';
@@ -49,7 +48,6 @@ export async function runSoak(
   const port = options.port ?? (await freeBasePort([...Array(2 * portCount + 1).keys()]));
   const timelinePath = join(folder, 'timeline.log');
   print(`From ${previous.version} to ${candidate.version}; seed ${options.seed}; ${timelinePath}`);
-  const faultLock = new FaultLock();
   const createSite = (name: string, basePort: number): Site => {
     const timeline = new Timeline((text) => {
       const line = `${new Date().toISOString()} ${name.padEnd(7)} ${text}`;
@@ -62,25 +60,32 @@ export async function runSoak(
       timeline,
       cluster: new SoakCluster(join(folder, name), basePort, previous, timeline),
       ledger: new Ledger(timeline),
-      faultLock,
       random: (count) =>
         draw(options.seed, randomStreams.soak, textHash(name), drawCount++) % count,
       newKey: (prefix) => `${prefix}${keyCount++}`,
     };
   };
-  const [store, billing] = [createSite('store', port), createSite('billing', port + portCount)];
-  const soaks = Object.entries({
-    store: new Soak(store, storeApplication(store)),
-    billing: new Soak(billing, new Billing(billing, installations, port + 2 * portCount)),
-  });
+  const applications = {
+    billing: (site: Site) => new Billing(site, installations, port + 2 * portCount),
+    store: storeApplication,
+  };
   // An error ends the run with a report, even if no caller waits for it yet.
   const stray = new Promise((_, reject) => process.on('uncaughtException', reject));
-  const runs = soaks.map(([, soak]) => soak.run(installations, options.minutes * 60_000));
-  const errors = await Promise.race([Promise.all(runs), stray]).then(
-    () => [],
-    (error: Error) => [`the run ended early: ${error.stack}`],
-  );
-  return [...soaks.flatMap(([name, soak]) => soak.report(name, print)), ...errors];
+  let violations: string[] = [];
+  for (const [index, [name, create]] of Object.entries(applications).entries()) {
+    const site = createSite(name, port + index * portCount);
+    const soak = new Soak(site, create(site));
+    const errors = await Promise.race([
+      soak.run(installations, options.minutes * 60_000),
+      stray,
+    ]).then(
+      () => [],
+      (error: Error) => [`the run ended early: ${error.stack}`],
+    );
+    violations = [...violations, ...soak.report(name, print), ...errors];
+    if (errors.length > 0) break;
+  }
+  return violations;
 }
 
 /** Takes one application through the phases. */
@@ -99,8 +104,10 @@ class Soak {
   async run(installations: Installations, durationMs: number): Promise<void> {
     const { cluster, ledger, timeline } = this.#site;
     const application = this.#application;
-    setInterval(() => cluster.supervisor.noteProcessorTimes(), 2_000).unref();
-    setInterval(() => void timeline.sampleStates(() => cluster.describe()), 1_000).unref();
+    const samplers = [
+      setInterval(() => cluster.supervisor.noteProcessorTimes(), 2_000),
+      setInterval(() => void timeline.sampleStates(() => cluster.describe()), 1_000),
+    ].map((timer) => timer.unref());
     try {
       await this.#bootstrap();
       const workloads = [...this.#journalWorkloads(), ...application.workloads];
@@ -117,6 +124,8 @@ class Soak {
       for (const server of cluster.running)
         timeline.note(`status: ${JSON.stringify(await cluster.report(server).catch(String))}`);
       throw error;
+    } finally {
+      for (const timer of samplers) clearInterval(timer);
     }
   }
 
@@ -171,14 +180,12 @@ class Soak {
     const { cluster, timeline } = site;
     const endMs = timeline.nowMs() + durationMs;
     await cluster.until('data', async () => timeline.countOf('appends done') >= 50);
-    await site.faultLock.hold(async () => {
-      const { stallMsMax } = timeline;
-      timeline.stallMsMax = upgradeStallMsMax;
-      await upgrade(site, installations);
-      await application.startClients();
-      await timeline.pendingWaits();
-      timeline.stallMsMax = stallMsMax;
-    });
+    const { stallMsMax } = timeline;
+    timeline.stallMsMax = upgradeStallMsMax;
+    await upgrade(site, installations);
+    await application.startClients();
+    await timeline.pendingWaits();
+    timeline.stallMsMax = stallMsMax;
 
     const faults = [...commonFaults(site, application), ...application.faults];
     for (const fault of shuffled(site, faults))
@@ -189,12 +196,11 @@ class Soak {
     site.survivor = pick(site, cluster.members);
     timeline.note(`faults spare ${serverIdOf(site.survivor)} from here on`);
     const sparingFaults = faults.filter(({ endsSurvivors }) => !endsSurvivors);
-    const measure = () => site.faultLock.hold(() => this.#measure());
-    await measure();
+    await this.#measure();
     const countMin = durationMs >= trendDurationMsMin ? samplesMin : 0;
     for (const fault of this.#rounds(sparingFaults, endMs, countMin)) {
       await this.#inject(fault);
-      await measure();
+      await this.#measure();
     }
     this.#isLoaded = false;
     timeline.requireSometimes([...faults.map(({ name }) => name), ...application.requiredCounts]);
@@ -210,16 +216,14 @@ class Soak {
   }
 
   async #inject(fault: Fault): Promise<void> {
-    const { cluster, timeline, faultLock, random } = this.#site;
-    await faultLock.hold(async () => {
-      timeline.note(`fault: ${fault.name}`);
-      if (await fault.run()) timeline.count(fault.name);
-      else timeline.note('the fault had no effect');
-      await cluster.untilReady();
-      timeline.note('all servers are ready');
-      // The next fault could end or excuse a stall that this one has caused.
-      await timeline.pendingWaits();
-    }, fault.isExclusive);
+    const { cluster, timeline, random } = this.#site;
+    timeline.note(`fault: ${fault.name}`);
+    if (await fault.run()) timeline.count(fault.name);
+    else timeline.note('the fault had no effect');
+    await cluster.untilReady();
+    timeline.note('all servers are ready');
+    // The next fault could end or excuse a stall that this one has caused.
+    await timeline.pendingWaits();
     for (const server of cluster.members)
       this.#resources.checkLimits(serverIdOf(server), folderUsage(cluster.folderOf(server)));
     await sleep(random(1_000));

@@ -11,7 +11,7 @@ const lineLengthMax = 1_000;
 const retryDelayMs = 200;
 /**
  * Work that takes this long counts as hung, whatever the faults, and ends the run. It allows for
- * the replay of the longest log while the other cluster is overloaded.
+ * the replay of the longest log on a slow machine.
  */
 export const hangMs = 240_000;
 
