@@ -186,12 +186,11 @@ export class Billing implements Application {
       if (JSON.parse(stdout).isComplete !== true) throw new Error(stdout.replaceAll(/\s+/gu, ' '));
       return true;
     });
-    const code = await timeline.retry('call', 'a step of the new code', async () => {
-      const journal = this.#client!.actor('journal', 'deployed');
-      const { snapshot } = await journal.execute({ type: 'plain', tag: '' });
-      await journal.forget();
-      return snapshot.context.code;
-    });
+    const journal = this.#client!.actor('journal', 'deployed');
+    const step = () => journal.execute({ type: 'plain', tag: '' });
+    const { snapshot } = await timeline.retry('call', 'a step of the new code', step);
+    await timeline.retry('call', 'forget of that step', () => journal.forget());
+    const { code } = snapshot.context;
     if (code !== nameOf(revision)) timeline.violate(`${code} runs instead of ${nameOf(revision)}`);
   }
 }

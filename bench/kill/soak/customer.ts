@@ -66,18 +66,18 @@ export class Customer implements Batch {
   }
 
   async check(): Promise<readonly string[]> {
-    const statement = await this.#call('read', async () => ({
-      invoices: await Promise.all(amounts.map((cents) => this.#stateOf(cents))),
-      paidCents: await this.#paidCents(),
-    }));
+    const readInvoice = (cents: number) => this.#call('read', () => this.#stateOf(cents));
+    const statement = {
+      invoices: await Promise.all(amounts.map(readInvoice)),
+      paidCents: await this.#call('read', () => this.#paidCents()),
+    };
     return verifyStatement(this.#payments, statement).map((line) => `${this.#name}: ${line}`);
   }
 
   async remove(): Promise<void> {
-    await this.#call('forget', async () => {
-      await Promise.all(amounts.map((cents) => this.#invoice(cents).forget()));
-      await this.#client().actor('account', this.#name).forget();
-    });
+    const forget = (cents: number) => this.#call('forget', () => this.#invoice(cents).forget());
+    await Promise.all(amounts.map(forget));
+    await this.#call('forget', () => this.#client().actor('account', this.#name).forget());
   }
 
   async #settle(bank: Bank, cents: number): Promise<Payment> {
