@@ -164,6 +164,28 @@ it("an operator's transfer stays after the leaders have been balanced", () => {
   expect(runBalancers()).toEqual(['s1', 's1', 's1', 's1']);
 });
 
+it("an operator's transfer stays after an election that left nothing to balance", () => {
+  const leaders = ['s1', 's2'];
+  const { runBalancers, elect } = cluster(leaders);
+  elect('leaderSilent');
+  runBalancers();
+  leaders.fill('s1');
+  elect('transfer');
+  expect(runBalancers()).toEqual(['s1', 's1']);
+});
+
+it('a server that hands over before it stops does not get its group back', () => {
+  const leaders = ['s1', 's2'];
+  const { runBalancers, elect, down, clock } = cluster(leaders);
+  elect('leaderSilent');
+  runBalancers(2);
+  leaders.fill('s1');
+  elect('transfer');
+  down.set('s2', clock.monotonicMs());
+  expect(runBalancers(1)).toEqual(['s1', 's1']);
+  expect(runBalancers()).toEqual(['s1', 's3']);
+});
+
 it('a follower that stops just before the poll of the versions gets no group', () => {
   const { runBalancers, elect, down, clock } = cluster(['s1', 's1'], {});
   elect('leaderSilent');

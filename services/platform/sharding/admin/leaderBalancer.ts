@@ -57,7 +57,9 @@ export class LeaderBalancer {
       let isUnplanned = false;
       events$.subscribe((event) => {
         if (event.type === 'electionStarted') isUnplanned = event.reason !== 'transfer';
-        if (event.type === 'electionWon' && isUnplanned) this.scheduleBalancing();
+        if (event.type !== 'electionWon') return;
+        // A transfer only postpones a pending balancing, since the old leader may be about to stop.
+        if (isUnplanned || this.#triggeredMs !== undefined) this.scheduleBalancing();
       });
     }
   }
@@ -74,7 +76,8 @@ export class LeaderBalancer {
     if ([...available].some((server) => !previouslyAvailable.has(server))) this.scheduleBalancing();
     this.#availableFollowers = ledGroups.length === 0 ? undefined : available;
     const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
-    if (isNotDue || ledGroups.length < 2) return;
+    if (isNotDue) return;
+    if (ledGroups.length < 2) return void (this.#triggeredMs = undefined);
     const group = ledGroups[0]!;
     if (group.pollVersions === undefined || group.status().versions === undefined)
       return this.#transferToOneOf([...available]);
