@@ -164,17 +164,17 @@ it("an operator's transfer stays after the leaders have been balanced", () => {
   expect(runBalancers()).toEqual(['s1', 's1', 's1', 's1']);
 });
 
-it("an operator's transfer stays after an election that left nothing to balance", () => {
+it('a group that a process gets by a later hand-over is spread too', () => {
   const leaders = ['s1', 's2'];
   const { runBalancers, elect } = cluster(leaders);
   elect('leaderSilent');
   runBalancers();
   leaders.fill('s1');
   elect('transfer');
-  expect(runBalancers()).toEqual(['s1', 's1']);
+  expect(runBalancers()).toEqual(['s1', 's2']);
 });
 
-it('a server that hands over before it stops does not get its group back', () => {
+it('a server that hands over and stops at once does not get its group back', () => {
   const leaders = ['s1', 's2'];
   const { runBalancers, elect, down, clock } = cluster(leaders);
   elect('leaderSilent');

@@ -2,8 +2,9 @@
  * Spreads the leaders of several groups evenly over the processes that host the groups. This
  * matters because a process has only one core for all the groups that it leads.
  *
- * The balancer acts only after a server returns, or after an election that no transfer caused. It
- * therefore does not undo an operator's transfer.
+ * A server that returns, or an election that no transfer caused, requests a balancing. The request
+ * stays pending until this process leads two groups, so it also spreads a group that an automatic
+ * hand-over brings later. A pending request can therefore undo an operator's transfer, once.
  */
 
 import { rankSuccessors } from '../../../../actors/membership/successors.js';
@@ -76,8 +77,7 @@ export class LeaderBalancer {
     if ([...available].some((server) => !previouslyAvailable.has(server))) this.scheduleBalancing();
     this.#availableFollowers = ledGroups.length === 0 ? undefined : available;
     const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
-    if (isNotDue) return;
-    if (ledGroups.length < 2) return void (this.#triggeredMs = undefined);
+    if (isNotDue || ledGroups.length < 2) return;
     const group = ledGroups[0]!;
     if (group.pollVersions === undefined || group.status().versions === undefined)
       return this.#transferToOneOf([...available]);
