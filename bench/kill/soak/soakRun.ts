@@ -80,7 +80,7 @@ export async function runSoak(
       stray,
     ]).then(
       () => [],
-      (error: Error) => [`the run ended early: ${error.stack}`],
+      (error: Error) => [`the whole run ended early, during ${name}: ${error.stack}`],
     );
     violations = [...violations, ...soak.report(name, print), ...errors];
     if (errors.length > 0) break;
