@@ -35,7 +35,7 @@ export interface KillOptions {
   readonly seed: number;
   /** Delay between a response and the connection's next request. */
   readonly pauseMs: number;
-  /** The duration of the soak for each of its applications. */
+  /** The duration of the soak for each of its clusters. */
   readonly minutes: number;
   /** The first of the soak's ports. By default it finds free ones. */
   readonly port: number | undefined;
@@ -51,7 +51,7 @@ export const usage = [
   '  --change-seconds N  duration of membership changes or slot moves under kills (60)',
   '  --seed N      seed for keys, followers and delays between rounds (1; soak: random)',
   '  --pause MS    delay between a response and the next request (5)',
-  '  --minutes N   duration of each soak application, with each fault at least once (60)',
+  '  --minutes N   duration of the soak for each cluster; each fault occurs at least once (60)',
   '  --port N      the first of the 81 ports of the soak (any free ones)',
   '  --case NAME   run only this case; may be repeated:',
   caseHelpLine('faults', 'every fault, on an otherwise healthy cluster'),
