@@ -15,6 +15,15 @@ export function collectGarbage(): void {
 }
 
 /**
+ * Also frees the task's input. V8 keeps the text of the last successful match for `RegExp.input`,
+ * and that text can be a whole split. During a task, the app may still need that match.
+ */
+export function collectAfterTask(): void {
+  /^/u.exec('');
+  collectGarbage();
+}
+
+/**
  * Counts the bytes read from sorted runs, and collects garbage periodically. When many runs are
  * merged, their data lives long enough to reach V8's old generation. V8 rarely collects that
  * generation by itself.
