@@ -15,18 +15,17 @@ export function collectGarbage(): void {
 }
 
 /**
- * Also frees the task's input. V8 keeps the text of the last successful match for `RegExp.input`,
- * and that text can be a whole split. During a task, the app may still need that match.
+ * Lets the next collection free the input of `map`. V8 keeps the text of the last successful match
+ * (`RegExp.input`), so an empty match replaces it. Do not call this function during `emit`, after
+ * which the app may still read `RegExp.$1`.
  */
-export function collectAfterTask(): void {
+export function forgetLastMatch(): void {
   /^/u.exec('');
-  collectGarbage();
 }
 
 /**
- * Counts the bytes read from sorted runs, and collects garbage periodically. When many runs are
- * merged, their data lives long enough to reach V8's old generation. V8 rarely collects that
- * generation by itself.
+ * Counts the bytes read from sorted runs or from a decoded file, and collects garbage periodically.
+ * Such data lives long enough to reach V8's old generation, which V8 rarely collects by itself.
  */
 export function collectAfterReading(bytes: number): void {
   bytesSinceCollection += bytes;

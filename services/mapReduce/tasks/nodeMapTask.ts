@@ -23,7 +23,12 @@ import { mergeRuns } from './mergeRuns.js';
 import { writeFiles, writeRun } from './nodeAtomicFile.js';
 import { MapCalls } from './nodeCallMapFunction.js';
 import type { CrashNote } from './nodeCrashNote.js';
-import { collectGarbage, retainForJit } from './nodeGarbageCollection.js';
+import {
+  collectAfterReading,
+  collectGarbage,
+  forgetLastMatch,
+  retainForJit,
+} from './nodeGarbageCollection.js';
 import { premergeRuns } from './nodePremergeRuns.js';
 import { readRun } from './nodeSortedRunReader.js';
 import { SplitLines } from './nodeSplitLines.js';
@@ -229,6 +234,8 @@ async function mapEncoded(
     for (let from = 0; from === 0 || from < bytes; from += splitBytes) {
       const split = { name: decodedPath, from, to: Math.min(bytes, from + splitBytes) };
       await mapSplit({ name, split }, assignmentWithoutSkips, context);
+      forgetLastMatch();
+      collectAfterReading(split.to - from);
     }
   } finally {
     rmSync(decodedPath, { force: true });

@@ -1,27 +1,44 @@
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import { gzipSync } from 'node:zlib';
+import { afterEach, expect, it, vi } from 'vitest';
 import { JobFolder } from '../job/jobFolder.js';
 import { examplePlan } from '../testSupport/examplePlan.fixture.js';
 import { createTaskRunner } from './nodeTaskRunner.js';
 
-const matchingApp = `export function map(name, contents, emit) {
-  for (const [word] of contents.matchAll(/[a-z]+/gu)) emit(word, 1);
+const matchingApp = `export const reads = 'chunks';
+export function map(name, contents, emit) {
+  for (const [word] of contents.matchAll(/[a-z]+/gu)) emit(word.slice(0, 3), 1);
 }
 export const reduce = (key, values) => values.length;`;
+const splitBytes = 9 * 1024 * 1024;
 
-it('does not keep the input that a map task has matched with a regular expression', async () => {
+afterEach(() => vi.unstubAllGlobals());
+
+/** Runs a map task. Returns the length of the last matched text at each garbage collection. */
+async function keptLengths(input: Buffer, isEncoded: boolean): Promise<number[]> {
   using folder = mkdtempDisposableSync(path.join(tmpdir(), 'raftchart-'));
-  const [app, input] = [path.join(folder.path, 'app.mjs'), 'one two three\n'];
+  const app = path.join(folder.path, 'app.mjs');
   writeFileSync(app, matchingApp);
   writeFileSync(path.join(folder.path, 'f'), input);
   mkdirSync(new JobFolder(folder.path, 'job').path);
-  const files = [{ name: 'f', bytes: input.length }];
+  const file = { name: 'f', bytes: input.length };
+  const files = [isEncoded ? { ...file, parts: [{ ...file, isEncoded }] } : file];
   const folders = { inFolder: folder.path, outFolder: folder.path };
-  const plan = { ...examplePlan({ reduceCount: 1 }), ...folders, app, files };
+  const plan = { ...examplePlan({ reduceCount: 1 }), ...folders, app, files, splitBytes };
   const task = { stage: 'mapping', task: 0, token: 1, maps: [], reduces: [], leftOut: [] } as const;
+  const lengths: number[] = [];
+  vi.stubGlobal('gc', () => lengths.push(RegExp.input.length));
   await createTaskRunner({ jobName: 'job' })({ ...task, plan, isCareful: false });
-  const keptText = RegExp.input;
-  expect(keptText).toBe('');
+  return lengths;
+}
+
+it('frees the input that a map task has matched with a regular expression', async () => {
+  expect(await keptLengths(Buffer.from('one two three\n'), false)).toEqual([0]);
+});
+
+it('frees each split of a compressed file before it reads the next one', async () => {
+  const twoSplits = Buffer.alloc(2 * splitBytes, `${'a'.repeat(1023)}\n`);
+  expect(await keptLengths(gzipSync(twoSplits), true)).toEqual([0, 0, 0]);
 });

@@ -7,7 +7,7 @@ import { PermanentFailure, RecordFailure } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { validateWholeFiles } from '../job/wholeFiles.js';
 import type { CrashNote } from './nodeCrashNote.js';
-import { collectAfterTask } from './nodeGarbageCollection.js';
+import { collectGarbage, forgetLastMatch } from './nodeGarbageCollection.js';
 import { loadApp } from './nodeLoadApp.js';
 import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
@@ -43,7 +43,8 @@ async function runTask(
   try {
     await runStage(assignment, { app, folder, bytesMax, crashNote });
   } finally {
-    collectAfterTask();
+    forgetLastMatch();
+    collectGarbage();
   }
 }
 
