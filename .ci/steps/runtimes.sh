@@ -1,4 +1,5 @@
 # The oldest supported Node, Bun and Deno.
+install_programs
 oldest=$(node -p "require('./package.json').engines.node.slice(2) + '.0.0'")
 npm install --prefix "$scratch/oldest" --no-audit --no-fund "node@$oldest" >/dev/null 2>&1
 oldest_bin=$scratch/oldest/node_modules/node/bin
