@@ -2,12 +2,14 @@
  * Measures the peak memory of a job's workers and coordinator for inputs from 1 MB to 2 GB (or up
  * to the size argument in MB).
  *
- * Needs Linux, about 10 GB of disk and 15 minutes.
+ * Needs Linux, about 10 GB of disk and 25 minutes.
  */
-import { readFileSync, rmSync } from 'node:fs';
+import { createReadStream, createWriteStream, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
+import { createGzip } from 'node:zlib';
 import { compiledMainPath } from '../../cli/managedProcess.js';
 import { maxOf } from '../../machines/basics/arrays.js';
 import { makeBenchFolder, spawnLogged } from '../harness/processes.js';
@@ -18,14 +20,20 @@ const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 
 /**
  * A worker's memory limit: the default --memory-bytes plus the overhead in
- * docs/2-guides/mapreduce.md.
+ * docs/3-reference/limits.md.
  */
-const limitMb = 67 + 160;
+const limitMb = 67 + 200;
+
+const plainName = 'text.txt';
+const compressedName = 'text.txt.gz';
+
+const modulePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
 const apps = [
-  ['wordCount', 'word count'],
-  [fileURLToPath(new URL('wordCountUncombined.js', import.meta.url)), 'word count, no combine'],
-  ['sort', 'sort'],
+  ['wordCount', 'word count', plainName],
+  [modulePath('wordCountUncombined.js'), 'word count, no combine', plainName],
+  ['sort', 'sort', plainName],
+  [modulePath('phraseCount.js'), 'phrases, gzip', compressedName],
 ] as const;
 
 interface JobMemory {
@@ -38,14 +46,15 @@ interface JobMemory {
 /** Prints a line per job and a table. Returns whether all workers stayed within the limit. */
 export async function run(print: Print, megabytesMax = Infinity) {
   const folder = makeBenchFolder();
-  const path = join(folder, 'text.txt');
+  const path = join(folder, plainName);
   const text = new GeneratedText(path);
   const resultsByApp = new Map<string, JobMemory[]>(apps.map(([, title]) => [title, []]));
   const sizes = inputSizesMb.filter((size) => size <= megabytesMax);
   for (const megabytes of sizes) {
     text.growTo(megabytes * 1e6);
-    for (const [app, title] of apps) {
-      const jobMemory = await measureJob(app, path, megabytes, folder);
+    await compressWithEuroSigns(path, join(folder, compressedName));
+    for (const [app, title, inputName] of apps) {
+      const jobMemory = await measureJob(app, join(folder, inputName), megabytes, folder);
       resultsByApp.get(title)!.push(jobMemory);
       const workerMb = formatNumber(jobMemory.workerMb);
       print(`  ${title}, ${formatNumber(megabytes)} MB: ${workerMb} MB per worker`);
@@ -64,6 +73,12 @@ export async function run(print: Print, megabytesMax = Infinity) {
   const peakMb = maxOf([...resultsByApp.values()].flat().map(({ workerMb }) => workerMb));
   print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
   return peakMb <= limitMb;
+}
+
+/** Writes a compressed copy. Its euro signs make V8 store each split with two bytes per letter. */
+async function compressWithEuroSigns(sourcePath: string, targetPath: string): Promise<void> {
+  const text = createReadStream(sourcePath, 'utf8').map((chunk: string) => `${chunk}€`);
+  await pipeline(text, createGzip({ level: 1 }), createWriteStream(targetPath));
 }
 
 /** Runs one job, measures its memory and removes its output. */
