@@ -234,6 +234,8 @@ async function mapEncoded(
     for (let from = 0; from === 0 || from < bytes; from += splitBytes) {
       const split = { name: decodedPath, from, to: Math.min(bytes, from + splitBytes) };
       await mapSplit({ name, split }, assignmentWithoutSkips, context);
+      // An app that reads lines never holds a whole split, so a collection would only cost time.
+      if (context.app.reads === 'lines') continue;
       forgetLastMatch();
       collectAfterReading(split.to - from);
     }

@@ -12,15 +12,21 @@ export function map(name, contents, emit) {
   for (const [word] of contents.matchAll(/[a-z]+/gu)) emit(word.slice(0, 3), 1);
 }
 export const reduce = (key, values) => values.length;`;
+const linesApp = `export const reads = 'lines';
+export function map(name, lines, emit) {
+  for (const line of lines) emit('length', line.length);
+}
+export const reduce = (key, values) => values.length;`;
 const splitBytes = 9 * 1024 * 1024;
+const twoSplits = gzipSync(Buffer.alloc(2 * splitBytes, `${'a'.repeat(1023)}\n`));
 
 afterEach(() => vi.unstubAllGlobals());
 
 /** Runs a map task. Returns the length of the last matched text at each garbage collection. */
-async function keptLengths(input: Buffer, isEncoded: boolean): Promise<number[]> {
+async function keptLengths(input: Buffer, isEncoded: boolean, source = matchingApp) {
   using folder = mkdtempDisposableSync(path.join(tmpdir(), 'raftchart-'));
   const app = path.join(folder.path, 'app.mjs');
-  writeFileSync(app, matchingApp);
+  writeFileSync(app, source);
   writeFileSync(path.join(folder.path, 'f'), input);
   mkdirSync(new JobFolder(folder.path, 'job').path);
   const file = { name: 'f', bytes: input.length };
@@ -39,6 +45,9 @@ it('frees the input that a map task has matched with a regular expression', asyn
 });
 
 it('frees each split of a compressed file before it reads the next one', async () => {
-  const twoSplits = Buffer.alloc(2 * splitBytes, `${'a'.repeat(1023)}\n`);
-  expect(await keptLengths(gzipSync(twoSplits), true)).toEqual([0, 0, 0]);
+  expect(await keptLengths(twoSplits, true)).toEqual([0, 0, 0]);
+});
+
+it('collects garbage only after the task if the app reads lines', async () => {
+  expect(await keptLengths(twoSplits, true, linesApp)).toEqual([0]);
 });
