@@ -109,7 +109,9 @@ export async function measureOverload(
   isMet &&= isValid && misses.length === 0;
   const applied = await target.countApplied();
   print(`${applied} calls took effect; ${totals.done} were done and ${totals.unknown} unknown.`);
-  return isMet && totals.done <= applied && applied <= totals.done + totals.unknown;
+  const isExact = totals.done <= applied && applied <= totals.done + totals.unknown;
+  if (!isExact) print('A call was lost or repeated.');
+  return isMet && isExact;
 }
 
 function missedTargets(run: Run, capacity: number): string[] {
