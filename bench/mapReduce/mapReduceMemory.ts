@@ -2,7 +2,7 @@
  * Measures the peak memory of a job's workers and coordinator for inputs from 1 MB to 2 GB (or up
  * to the size argument in MB).
  *
- * Needs Linux, about 10 GB of disk and 25 minutes.
+ * Needs Linux, about 10 GB of disk and 15 minutes.
  */
 import { createReadStream, createWriteStream, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,22 +18,18 @@ import { GeneratedText } from './generatedText.js';
 
 const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 
-/**
- * A worker's memory limit: the default --memory-bytes plus the overhead in
- * docs/3-reference/limits.md.
- */
-const limitMb = 67 + 200;
-
-const plainName = 'text.txt';
-const compressedName = 'text.txt.gz';
-
-const modulePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+/** The default of --memory-bytes. */
+const bufferMb = 67;
+/** The limit for the jobs that do not fill the buffer with keys. */
+const limitMb = bufferMb + 160;
+/** The limit for any job, from docs/3-reference/limits.md. */
+const indexLimitMb = 2 * bufferMb + 200;
+const indexInputMb = 100;
 
 const apps = [
-  ['wordCount', 'word count', plainName],
-  [modulePath('wordCountUncombined.js'), 'word count, no combine', plainName],
-  ['sort', 'sort', plainName],
-  [modulePath('phraseCount.js'), 'phrases, gzip', compressedName],
+  ['wordCount', 'word count'],
+  [fileURLToPath(new URL('wordCountUncombined.js', import.meta.url)), 'word count, no combine'],
+  ['sort', 'sort'],
 ] as const;
 
 interface JobMemory {
@@ -46,15 +42,14 @@ interface JobMemory {
 /** Prints a line per job and a table. Returns whether all workers stayed within the limit. */
 export async function run(print: Print, megabytesMax = Infinity) {
   const folder = makeBenchFolder();
-  const path = join(folder, plainName);
+  const path = join(folder, 'text.txt');
   const text = new GeneratedText(path);
   const resultsByApp = new Map<string, JobMemory[]>(apps.map(([, title]) => [title, []]));
   const sizes = inputSizesMb.filter((size) => size <= megabytesMax);
   for (const megabytes of sizes) {
     text.growTo(megabytes * 1e6);
-    await compressWithEuroSigns(path, join(folder, compressedName));
-    for (const [app, title, inputName] of apps) {
-      const jobMemory = await measureJob(app, join(folder, inputName), megabytes, folder);
+    for (const [app, title] of apps) {
+      const jobMemory = await measureJob(app, path, megabytes, folder);
       resultsByApp.get(title)!.push(jobMemory);
       const workerMb = formatNumber(jobMemory.workerMb);
       print(`  ${title}, ${formatNumber(megabytes)} MB: ${workerMb} MB per worker`);
@@ -72,13 +67,21 @@ export async function run(print: Print, megabytesMax = Infinity) {
   for (const line of tableLines(header, rows)) print(`  ${line}`);
   const peakMb = maxOf([...resultsByApp.values()].flat().map(({ workerMb }) => workerMb));
   print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
-  return peakMb <= limitMb;
+  const indexMb = await measureIndex(Math.min(indexInputMb, megabytesMax), folder);
+  print(`  inverted index of a gzip file: ${formatNumber(indexMb)} MB (target: ${indexLimitMb})`);
+  return peakMb <= limitMb && indexMb <= indexLimitMb;
 }
 
-/** Writes a compressed copy. Its euro signs make V8 store each split with two bytes per letter. */
-async function compressWithEuroSigns(sourcePath: string, targetPath: string): Promise<void> {
-  const text = createReadStream(sourcePath, 'utf8').map((chunk: string) => `${chunk}€`);
-  await pipeline(text, createGzip({ level: 1 }), createWriteStream(targetPath));
+/** Returns a worker's peak in MB for a job that fills its buffer with both keys and values. */
+async function measureIndex(megabytes: number, folder: string): Promise<number> {
+  const textPath = join(folder, 'text.txt');
+  const gzipPath = `${textPath}.gz`;
+  new GeneratedText(textPath).growTo(megabytes * 1e6);
+  // A euro sign makes V8 store a whole split with two bytes per character.
+  const text = createReadStream(textPath, 'utf8').map((chunk: string) => `${chunk}€`);
+  await pipeline(text, createGzip(), createWriteStream(gzipPath));
+  const app = fileURLToPath(new URL('phraseIndex.js', import.meta.url));
+  return (await measureJob(app, gzipPath, megabytes, folder)).workerMb;
 }
 
 /** Runs one job, measures its memory and removes its output. */
