@@ -20,7 +20,7 @@ const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 
 /** The default of --memory-bytes. */
 const bufferMb = 67;
-/** The limit for the jobs that do not fill the buffer with keys. */
+/** The limit for the jobs of `apps`, which is stricter than that of the manual. */
 const limitMb = bufferMb + 160;
 /** The limit for any job, from docs/3-reference/limits.md. */
 const indexLimitMb = 2 * bufferMb + 200;
